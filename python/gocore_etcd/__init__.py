@@ -17,6 +17,9 @@ import logging  # noqa: F401 - so that its atexit function runs after this packa
 import sys
 from typing import TYPE_CHECKING
 
+# Not on first use, so that a second interpreter of the process is refused here.
+from ._native import VERSION as __version__  # noqa: N811
+
 if TYPE_CHECKING:
     from . import config as config
     from ._cluster import Member, MemberStatus
@@ -55,7 +58,6 @@ if TYPE_CHECKING:
     from ._job import Job
     from ._leases import LeaseInfo
     from ._loss import LossReason
-    from ._native import VERSION as __version__  # noqa: N811
     from ._native import (
         Changes,
         Connected,
@@ -227,9 +229,7 @@ if not TYPE_CHECKING:  # a type checker would accept every name
     def __getattr__(name: str) -> object:
         from importlib import import_module  # noqa: PLC0415
 
-        if name == "__version__":
-            found = import_module("._native", __name__).VERSION
-        elif name in __all__:
+        if name in __all__:
             module = next((module for module, names in _MODULES.items() if name in names.split()), "_errors")
             found = getattr(import_module(f".{module}", __name__), name)
         else:

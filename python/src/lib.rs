@@ -104,6 +104,8 @@ mod _native {
     #[pymodule_export]
     use crate::shared::event_stream::EventStream;
     #[pymodule_export]
+    use crate::shared::interpreter::is_main_interpreter;
+    #[pymodule_export]
     use crate::shared::log::Log;
     #[pymodule_export]
     use crate::shared::loop_inbox::Inbox;
@@ -113,4 +115,9 @@ mod _native {
     use crate::watch::{kv_watch, kv_watch_from_now};
     #[pymodule_export]
     const VERSION: &str = env!("CARGO_PKG_VERSION");
+
+    #[pymodule_init]
+    fn init(module: &pyo3::Bound<'_, pyo3::types::PyModule>) -> pyo3::PyResult<()> {
+        crate::shared::interpreter::claim(module.py())
+    }
 }

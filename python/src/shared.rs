@@ -8,6 +8,7 @@ pub(crate) mod call;
 pub(crate) mod dispatcher_queue;
 pub(crate) mod error;
 pub(crate) mod event_stream;
+pub(crate) mod interpreter;
 pub(crate) mod interpreter_gate;
 pub(crate) mod log;
 pub(crate) mod loop_inbox;

@@ -4,9 +4,10 @@ use std::collections::BTreeMap;
 
 use gocore_etcd_core::Descriptor;
 use pyo3::prelude::*;
-use pyo3::sync::PyOnceLock;
 use pyo3::types::{PyString, PyType};
 use pyo3::{BoundObject, ffi, intern};
+
+use crate::shared::interpreter::PackageItem;
 
 /// Python's `Descriptor`.
 #[derive(FromPyObject)]
@@ -33,8 +34,8 @@ pub(crate) fn descriptor_validate(py: Python<'_>, info: DescriptorArgument) -> P
 /// Creates a Python `Descriptor` without calling its constructor, which would take more time than all the rest of
 /// `ServiceView.pick`.
 pub(crate) fn descriptor_to_py(py: Python<'_>, descriptor: Descriptor) -> PyResult<Py<PyAny>> {
-    static CLASS: PyOnceLock<Py<PyType>> = PyOnceLock::new();
-    let class = CLASS.import(py, "gocore_etcd._registry", "Descriptor")?;
+    static CLASS: PackageItem = PackageItem::new("gocore_etcd._registry", "Descriptor");
+    let class = CLASS.get(py)?.cast_into::<PyType>()?;
     // SAFETY: `Descriptor` is a Python class without a base, so this is how `object.__new__` creates its instances. The
     // result is a new reference, or NULL with an exception.
     let created = unsafe { Bound::from_owned_ptr_or_err(py, ffi::PyType_GenericAlloc(class.as_type_ptr(), 0))? };

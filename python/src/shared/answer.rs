@@ -7,10 +7,11 @@ use std::time::Duration;
 
 use gocore_etcd_core::Result;
 use gocore_etcd_core::bridge::ForkGuarded;
+use pyo3::IntoPyObjectExt;
 use pyo3::prelude::*;
 
 use crate::shared::call::catch_errors;
-use crate::shared::error::to_py_exception;
+use crate::shared::error::ErrorEvent;
 
 /// Converts a result to a Python object. This happens on the thread that takes the answer, not on the dispatcher (the
 /// Python thread that passes answers on to waiting threads).
@@ -29,14 +30,14 @@ impl Answer {
 
 #[pymethods]
 impl Answer {
-    /// The result, or an exception for the caller to raise.
+    /// The result, or an `ErrorEvent`.
     fn take(&self, py: Python<'_>) -> PyResult<Py<PyAny>> {
         let op = "answer.take";
         let answer =
             catch_errors(py, op, || Ok(self.0.get(op)?.lock().unwrap_or_else(PoisonError::into_inner).take()))?;
         match answer {
             Some(Ok(convert)) => convert(py),
-            Some(Err(error)) => to_py_exception(py, &error),
+            Some(Err(error)) => ErrorEvent(error).into_py_any(py),
             None => Ok(py.None()),
         }
     }

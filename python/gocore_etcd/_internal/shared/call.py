@@ -9,9 +9,10 @@ import threading
 from traceback import clear_frames
 from typing import TYPE_CHECKING, Any, Final, Generic, TypeVar
 
-from gocore_etcd._errors import EtcdError
+from gocore_etcd._errors import from_native
 from gocore_etcd._internal.shared import dispatch
 from gocore_etcd._internal.shared.threads import OneShotEvent, uses_greenlets
+from gocore_etcd._native import ErrorEvent
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -60,15 +61,12 @@ def discard_result(_: Any) -> None:
 def convert_answer(finish: Callable[[Any], T], answer: Answer) -> T:
     """Convert an answer to the result of the call, or raise its error."""
     taken = answer.take()
-    if not isinstance(taken, EtcdError):
-        return finish(taken)
-    try:
-        raise taken
-    finally:
-        # The traceback refers to this frame. If the frame still referred to the exception, this cycle would keep alive
+    if type(taken) is ErrorEvent:
+        # The traceback refers to this frame. If the frame referred to the exception, this cycle would keep alive
         # whatever the frames refer to, for instance a lock that could not be released, until the garbage collector
         # runs.
-        del taken
+        raise taken.exception(from_native)
+    return finish(taken)
 
 
 NATIVE_WAIT_NS: Final = 50_000_000

@@ -11,7 +11,7 @@ from abc import ABC, abstractmethod
 from enum import Enum
 from typing import TYPE_CHECKING, Any, Final, Generic, TypeVar
 
-from gocore_etcd._errors import ClosedError, DeadlineExceededError, EtcdError, WrongContextError
+from gocore_etcd._errors import ClosedError, DeadlineExceededError, EtcdError, WrongContextError, from_native
 from gocore_etcd._internal.shared import dispatch
 from gocore_etcd._internal.shared.call import Call, unchanged_result
 from gocore_etcd._internal.shared.threads import RLock
@@ -114,7 +114,7 @@ class Events(EventSource[E]):
                     return NO_EVENT
                 last = self._buffer[-1]
                 if isinstance(last, ErrorEvent):
-                    event, failed = last.exception(), True
+                    event, failed = last.exception(from_native), True
                 elif isinstance(last, BaseException):
                     event, failed = last, True
                 else:

@@ -13,14 +13,18 @@ from time import monotonic
 from typing import TYPE_CHECKING, Protocol
 
 from gocore_etcd import _native
-from gocore_etcd._internal.shared import children, dispatch, lazy_imports, program, threads
+from gocore_etcd._internal.shared import children, dispatch, lazy_imports, pool, program, threads
 from gocore_etcd._internal.shared import log as _log
+from gocore_etcd._native import is_main_interpreter
 
 if TYPE_CHECKING:
     from gocore_etcd._native import Answer, Operation
 
 EXIT_TIMEOUT = 1.0
 """How long closing all clients may delay program exit, in seconds."""
+
+SUBINTERPRETER_EXIT_TIMEOUT = 30.0
+"""How long running handlers may delay the end of an interpreter other than the main one, in seconds."""
 
 
 class Closable(Protocol):
@@ -141,6 +145,12 @@ def shut_down() -> None:
     def seconds_left() -> float:
         return max(0.1, until - monotonic())
 
+    unclosed = []
+    if not is_main_interpreter():
+        # Python aborts the process if such an interpreter ends with a thread left. So handlers still get their answers.
+        unclosed = _close_all(state, until)
+        pool.current().stop(SUBINTERPRETER_EXIT_TIMEOUT)
+
     # The callbacks run even if the rest is interrupted, for instance by Ctrl-C. Otherwise a thread could be notified
     # later and return to a finalized interpreter.
     with ExitStack() as ending:
@@ -151,7 +161,7 @@ def shut_down() -> None:
             ending.callback(lambda: thread.join(seconds_left()))
         ending.callback(dispatcher.queue.close)
         dispatcher.queue.abandon_waiters()  # From now on, threads that wait for their answers never return.
-        unclosed = _close_all(state, until)
+        unclosed += _close_all(state, until)
     for client, client_repr in unclosed:
         warn_unclosed(client, client_repr)
 

@@ -6,11 +6,13 @@ import logging
 from collections.abc import Callable
 from contextlib import suppress
 from functools import partial
+from time import monotonic
 from typing import TYPE_CHECKING, Any, Final, TypeAlias
+from weakref import WeakSet
 
 from gocore_etcd._internal.shared import dispatch
 from gocore_etcd._internal.shared.log import emit
-from gocore_etcd._internal.shared.threads import Empty, RLock, SimpleQueue, sleep, start
+from gocore_etcd._internal.shared.threads import Empty, RLock, SimpleQueue, Thread, sleep, start
 
 if TYPE_CHECKING:
     from gocore_etcd._internal.shared.events import EventSource
@@ -49,7 +51,8 @@ class Pool:
         # An RLock, because a signal handler may interrupt the thread that holds it and subscribe.
         self._lock = RLock()
         self._process = dispatch.process_state()
-        self._jobs: SimpleQueue[Job] = SimpleQueue()
+        self._jobs: SimpleQueue[Job | None] = SimpleQueue()
+        self._started: WeakSet[Thread] = WeakSet()
         # The number of threads that wait for a job, minus the number of jobs that wait for a thread.
         self._idle = 0
         self._threads = 0
@@ -57,6 +60,7 @@ class Pool:
         self._returned_jobs = 0
         self._is_monitored = False
         self._is_open = False
+        self._is_stopped = False
 
     def ensure_started(self) -> None:
         """Start the permanent thread. Raises RuntimeError if the system provides none."""
@@ -68,6 +72,8 @@ class Pool:
     def submit(self, job: Job, *, is_urgent: bool = False) -> None:
         """Run the job soon. Never waits. An urgent job does not wait for a busy thread or for queued jobs."""
         with self._lock:
+            if self._is_stopped:
+                return
             if is_urgent and self._idle <= 0:
                 with suppress(RuntimeError):  # reported below
                     self._start(IDLE_TIMEOUT, [job])
@@ -81,6 +87,17 @@ class Pool:
                     emit(logging.DEBUG, "a handler was not run: the program is exiting")
                 else:
                     emit(logging.ERROR, "a handler must wait until another has ended: %s", error)
+
+    def stop(self, timeout: float) -> None:
+        """End all threads after the queued jobs, and wait for that. Later jobs never run."""
+        until = monotonic() + timeout
+        with self._lock:
+            self._is_stopped = self._is_open = True
+            for _ in range(self._threads):
+                self._jobs.put(None)
+            started = list(self._started)
+        for thread in started:
+            thread.join(max(0.0, until - monotonic()))
 
     def wait_for_next(self, source: EventSource[Any]) -> bool:
         """Wait for the next event of a source for a while, on a thread of the pool. Return whether there may be one."""
@@ -100,7 +117,7 @@ class Pool:
         while self._idle < 0 and self._threads < MAX_EAGER_THREADS:
             self._start(IDLE_TIMEOUT)
         if self._idle < 0 and not self._is_monitored:
-            start(self._monitor, "gocore-etcd-monitor")
+            self._started.add(start(self._monitor, "gocore-etcd-monitor"))
             self._is_monitored = True
 
     def _monitor(self) -> None:
@@ -111,15 +128,15 @@ class Pool:
             sleep(pause)
             with self._lock:
                 is_stalled = self._returned_jobs == returned
-                if is_stalled and self._idle < 0:
+                if is_stalled and self._idle < 0 and not self._is_stopped:
                     with suppress(RuntimeError):  # tried again after the next pause
                         self._start(IDLE_TIMEOUT)
-                has_backlog = self._is_monitored = self._idle < 0 and not dispatch.is_exiting()
+                has_backlog = self._is_monitored = self._idle < 0 and not (self._is_stopped or dispatch.is_exiting())
             pause = GROWTH_INTERVAL if is_stalled else STALL_TIMEOUT
 
     def _start(self, idle_timeout: float | None, first: list[Job] | None = None) -> None:
         """Start a thread. ``first`` contains a job that it runs before any other."""
-        start(partial(self._work, idle_timeout, first), "gocore-etcd-handler")
+        self._started.add(start(partial(self._work, idle_timeout, first), "gocore-etcd-handler"))
         self._threads += 1
         if first is None:
             self._idle += 1

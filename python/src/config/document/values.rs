@@ -6,12 +6,13 @@ use gocore_etcd_core::config::{Map, Value};
 use pyo3::IntoPyObjectExt;
 use pyo3::exceptions::PyTypeError;
 use pyo3::prelude::*;
-use pyo3::sync::PyOnceLock;
 use pyo3::types::{PyBool, PyDict, PyFloat, PyInt, PyList, PyMapping, PyString, PyTuple};
 
 use crate::shared::error::to_py_err;
+use crate::shared::interpreter::PackageItem;
 
 const OP: &str = "config.document";
+const RAW_VALUE_MODULE: &str = "gocore_etcd._internal.config.raw_value";
 
 /// Limits the recursion, because a list can contain itself. Configuration sources allow fewer levels; the core checks
 /// that when it saves.
@@ -117,12 +118,8 @@ fn map_from_py(entries: &Bound<'_, PyList>, position: &Position<'_>, depth: usiz
 /// Converts other objects, such as dataclasses, with the Python function
 /// `gocore_etcd._internal.config.serialize.to_document_value`.
 fn to_document_value<'py>(object: &Bound<'py, PyAny>, position: &Position<'_>) -> PyResult<Bound<'py, PyAny>> {
-    static FUNCTION: PyOnceLock<Py<PyAny>> = PyOnceLock::new();
-    let py = object.py();
-    let to_document_value = FUNCTION.get_or_try_init(py, || -> PyResult<Py<PyAny>> {
-        Ok(py.import("gocore_etcd._internal.config.serialize")?.getattr("to_document_value")?.unbind())
-    });
-    to_document_value?.bind(py).call1((object, position.path()))
+    static FUNCTION: PackageItem = PackageItem::new("gocore_etcd._internal.config.serialize", "to_document_value");
+    FUNCTION.get(object.py())?.call1((object, position.path()))
 }
 
 /// Converts a map to a dict.
@@ -153,12 +150,12 @@ pub(super) fn to_py(py: Python<'_>, value: &Value) -> PyResult<Py<PyAny>> {
 
 /// Converts a value to a plain object, or to one that also records how it was written.
 fn raw_to_py(py: Python<'_>, value: &RawValue) -> PyResult<Py<PyAny>> {
-    static RAW_SCALAR: PyOnceLock<Py<PyAny>> = PyOnceLock::new();
-    static VARIABLE: PyOnceLock<Py<PyAny>> = PyOnceLock::new();
+    static RAW_SCALAR: PackageItem = PackageItem::new(RAW_VALUE_MODULE, "RawScalar");
+    static VARIABLE: PackageItem = PackageItem::new(RAW_VALUE_MODULE, "Variable");
     match value {
         RawValue::Scalar { value, text: None } => to_py(py, value),
         RawValue::Scalar { value, text: Some(text) } => {
-            class(py, &RAW_SCALAR, "RawScalar")?.call1((to_py(py, value)?, text))?.into_py_any(py)
+            RAW_SCALAR.get(py)?.call1((to_py(py, value)?, text))?.into_py_any(py)
         }
         RawValue::List(items) => {
             let items = items.iter().map(|item| raw_to_py(py, item)).collect::<PyResult<Vec<_>>>()?;
@@ -166,24 +163,16 @@ fn raw_to_py(py: Python<'_>, value: &RawValue) -> PyResult<Py<PyAny>> {
         }
         RawValue::Map(map) => raw_map_to_py(py, map),
         RawValue::EnvVariable { text, parsed } => {
-            class(py, &VARIABLE, "Variable")?.call1((text, raw_to_py(py, parsed)?))?.into_py_any(py)
+            VARIABLE.get(py)?.call1((text, raw_to_py(py, parsed)?))?.into_py_any(py)
         }
     }
 }
 
 pub(super) fn raw_map_to_py(py: Python<'_>, map: &RawMap) -> PyResult<Py<PyAny>> {
-    static RAW_MAP: PyOnceLock<Py<PyAny>> = PyOnceLock::new();
+    static RAW_MAP: PackageItem = PackageItem::new(RAW_VALUE_MODULE, "RawMap");
     let entries = PyDict::new(py);
     for (key, value) in &map.entries {
         entries.set_item(key, raw_to_py(py, value)?)?;
     }
-    class(py, &RAW_MAP, "RawMap")?.call1((entries, map.is_from_dotted_key, map.is_overridden_by_null))?.into_py_any(py)
-}
-
-/// Returns the class `name` of `gocore_etcd._internal.config.raw_value`, cached in `class`.
-fn class<'py>(py: Python<'py>, class: &PyOnceLock<Py<PyAny>>, name: &str) -> PyResult<Bound<'py, PyAny>> {
-    let found = class.get_or_try_init(py, || -> PyResult<Py<PyAny>> {
-        Ok(py.import("gocore_etcd._internal.config.raw_value")?.getattr(name)?.unbind())
-    });
-    Ok(found?.bind(py).clone())
+    RAW_MAP.get(py)?.call1((entries, map.is_from_dotted_key, map.is_overridden_by_null))?.into_py_any(py)
 }
