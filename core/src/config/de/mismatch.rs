@@ -8,6 +8,8 @@ use crate::config::path::{Path, Step};
 use crate::config::value::{Map, Value};
 
 const MASK: &str = "***";
+/// Stands for the mask while inputs are replaced. It is one character, so no input can make it grow.
+const PLACEHOLDER: &str = "\u{fffc}";
 /// A shorter text is in a message by chance too often to be masked as a part of a word.
 const MIN_MASKED_PART: usize = 4;
 /// The length in bytes after which the message of a type is cut.
@@ -100,8 +102,9 @@ impl Mismatch {
         let is_word = |input: &str| input.trim().chars().all(char::is_alphanumeric);
         for input in inputs.iter().filter(|input| input.len() >= MIN_MASKED_PART || (is_custom && !is_word(input))) {
             let quoted = format!("{input:?}");
-            self.what = self.what.replace(&quoted[1..quoted.len() - 1], MASK).replace(input, MASK);
+            self.what = self.what.replace(&quoted[1..quoted.len() - 1], PLACEHOLDER).replace(input, PLACEHOLDER);
         }
+        self.what = self.what.replace(PLACEHOLDER, MASK);
         if is_custom {
             self.what = mask_words(&self.what, &inputs.join("\n").to_lowercase());
         }

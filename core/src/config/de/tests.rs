@@ -227,3 +227,19 @@ fn the_names_of_fields_stay_readable_if_a_value_has_them_too() {
     let error = read::<Login>(r#"{"user":"password field"}"#).unwrap_err();
     assert!(error.ends_with("missing field `password`"), "{error}");
 }
+
+#[test]
+fn values_that_look_like_the_mask_do_not_make_a_message_grow() {
+    #[derive(Debug, Deserialize)]
+    #[serde(try_from = "Vec<String>")]
+    struct Origins;
+    impl TryFrom<Vec<String>> for Origins {
+        type Error = String;
+
+        fn try_from(origins: Vec<String>) -> Result<Self, String> {
+            Err(format!("refused: {}", origins[0]))
+        }
+    }
+    let error = read::<HashMap<String, Origins>>(r#"{"origins":["*","*","*"]}"#).unwrap_err();
+    assert!(error.ends_with("origins: refused: ***"), "{error}");
+}

@@ -227,7 +227,7 @@ impl<T: DeserializeOwned + Send + Sync + 'static> TypedEngine<T> {
             Ok(converted) => self.validate(&converted.value).map(|()| converted),
             Err(Refusal { why, missing: keys }) => {
                 *missing = keys;
-                Err(why.into())
+                Err(why)
             }
         }
     }

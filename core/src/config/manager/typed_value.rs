@@ -35,7 +35,7 @@ impl<T> Clone for Defaults<T> {
 
 /// Why a type has refused a document.
 pub(super) struct Refusal {
-    pub(super) why: Mismatch,
+    pub(super) why: Box<Mismatch>,
     /// See [`missing_field`].
     pub(super) missing: Option<Vec<String>>,
 }
@@ -61,7 +61,9 @@ pub(super) fn read<T: DeserializeOwned>(
     };
     match result {
         Ok(value) => Ok(Converted { value, visit, warnings: conversion.warnings }),
-        Err(why) => Err(Refusal { missing: missing_field(&why, &visit).filter(|_| defaults.is_none()), why }),
+        Err(why) => {
+            Err(Refusal { missing: missing_field(&why, &visit).filter(|_| defaults.is_none()), why: Box::new(why) })
+        }
     }
 }
 
