@@ -20,6 +20,8 @@ use super::{Pem, TlsConfig};
 use crate::sync::locked;
 
 const HTTP2: &[u8] = b"h2";
+const NO_NAMES: &str = "the server's certificate has no names (subjectAltName); create it again with the server's, \
+                        because a common name does not count";
 
 /// The TLS configuration that all endpoints of a client share.
 #[derive(Clone)]
@@ -247,14 +249,19 @@ impl TlsConfig {
             Some(Error::InvalidCertificate(CertificateError::NotValidForNameContext { presented, .. }))
                 if presented.is_empty() =>
             {
-                "the server's certificate has no names (subjectAltName); create it again with the server's".to_owned()
+                NO_NAMES.to_owned()
             }
             Some(Error::InvalidCertificate(
                 CertificateError::NotValidForName | CertificateError::NotValidForNameContext { .. },
             )) => "the server's certificate is for other names; tls.server_name says which to expect".to_owned(),
-            Some(Error::InvalidCertificate(CertificateError::Other(_))) => {
-                format!("the server presents the certificate of an authority that is not in {}", authorities())
-            }
+            Some(Error::InvalidCertificate(CertificateError::Other(other))) => match other.0.downcast_ref() {
+                // Version 1 has no extensions. OpenSSL before 3.2 uses it if none are given.
+                Some(webpki::Error::UnsupportedCertVersion) => NO_NAMES.to_owned(),
+                Some(webpki::Error::CaUsedAsEndEntity) => {
+                    format!("the server presents the certificate of an authority that is not in {}", authorities())
+                }
+                _ => return error.into(),
+            },
             _ => return error.into(),
         };
         format!("{error}: {hint}").into()
@@ -263,4 +270,16 @@ impl TlsConfig {
 
 fn server_name(name: &str) -> Result<ServerName<'static>, String> {
     ServerName::try_from(name.to_string()).map_err(|_| format!("{name:?} is neither a DNS name nor an IP address"))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_server_certificate_of_version_1_is_refused_for_its_missing_names() {
+        let refused = CertificateError::Other(rustls::OtherError(Arc::new(webpki::Error::UnsupportedCertVersion)));
+        let error = TlsConfig::new().with_hint(std::io::Error::other(Error::InvalidCertificate(refused)));
+        assert!(error.to_string().ends_with(NO_NAMES), "{error}");
+    }
 }
