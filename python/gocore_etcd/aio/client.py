@@ -11,6 +11,7 @@ from gocore_etcd._errors import DeadlineExceededError
 from gocore_etcd._internal.shared import dispatch
 from gocore_etcd._internal.shared.block_exit import BlockExit
 from gocore_etcd._internal.shared.call_async import run_async
+from gocore_etcd._internal.shared.forked_task import let_exit
 from gocore_etcd._time import DEFAULT, Timeout
 
 from .candidacy import WithCandidacies
@@ -78,7 +79,9 @@ class Client(
     async def __aexit__(
         self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None
     ) -> None:
-        if not self._is_from_parent_process():
+        if self._is_from_parent_process():
+            let_exit(error)
+        else:
             with BlockExit(self._time_waited_in_outage, error) as timeout:
                 await self._close(timeout)
 

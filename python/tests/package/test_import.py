@@ -9,7 +9,9 @@ import gocore_etcd
 
 ALLOWED_IMPORTS = {
     "import gocore_etcd": "__future__, atexit, logging, typing",
-    "from gocore_etcd import Client, Lock": "__future__, _queue, datetime, importlib, logging, math, threading, typing",
+    "from gocore_etcd import Client, Lock": (
+        "__future__, _queue, contextvars, datetime, importlib, logging, math, threading, typing"
+    ),
 }
 """What each statement may import from the standard library. Other modules, such as ``dataclasses``, take longer."""
 

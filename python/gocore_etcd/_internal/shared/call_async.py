@@ -15,6 +15,7 @@ from typing import TYPE_CHECKING, Any, TypeVar
 
 from gocore_etcd._internal.shared import dispatch
 from gocore_etcd._internal.shared.call import convert_answer
+from gocore_etcd._internal.shared.threads import IS_FREE_THREADED
 from gocore_etcd._native import Inbox
 
 if TYPE_CHECKING:
@@ -25,6 +26,17 @@ if TYPE_CHECKING:
     from gocore_etcd._native import Answer, Operation
 
 T = TypeVar("T")
+
+WAKE_INTERVAL = 1.0
+"""How often an event loop of free-threaded Python is woken, in seconds."""
+
+
+def _wake_regularly(loop: AbstractEventLoop) -> None:
+    """Let the loop's thread delete the tasks that other threads have dropped; see ``threads.disown``.
+
+    A task of ``run_coroutine_threadsafe`` keeps its result, such as a lock, which an idle loop would never release.
+    """
+    loop.call_later(WAKE_INTERVAL, _wake_regularly, loop, context=contextvars.Context())
 
 
 class _Mailbox:
@@ -44,6 +56,8 @@ class _Mailbox:
         self._tasks: set[Task[None]] = set()
         # In an empty context, so that the reader does not inherit the variables of the call that happens to be first.
         contextvars.Context().run(loop.add_reader, self._inbox.fileno(), _Reader(self))
+        if IS_FREE_THREADED:
+            _wake_regularly(loop)
 
     def number(self) -> int:
         """Return a new number for a call."""

@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING, ClassVar
 
 from gocore_etcd._internal.shared.block_exit import BlockExit
 from gocore_etcd._internal.shared.call import Call, discard_result
+from gocore_etcd._internal.shared.threads import disown
 from gocore_etcd._time import Timeout, request_timeout_ns
 
 if TYPE_CHECKING:
@@ -27,6 +28,8 @@ class ReleasableBase:
         # Keeps the client alive. When the client is deleted, it closes itself and warns.
         self._client = client
         self._native = native
+        # Dropping the last reference releases it.
+        disown(self, native)
 
     def __repr__(self) -> str:
         kind = type(self)

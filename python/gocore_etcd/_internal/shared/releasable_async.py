@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Self
 
 from gocore_etcd._internal.shared.call_async import run_async
+from gocore_etcd._internal.shared.forked_task import let_exit
 from gocore_etcd._internal.shared.handlers_async import EVENT_LOOP_RUNNER
 from gocore_etcd._internal.shared.releasable import ReleasableBase
 
@@ -27,6 +28,8 @@ class Releasable(ReleasableBase):
     async def __aexit__(
         self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None
     ) -> None:
-        if not self._is_from_parent_process():
+        if self._is_from_parent_process():
+            let_exit(error)
+        else:
             with self._release_context(error) as timeout:
                 await run_async(self._release_at_block_end(error, timeout))

@@ -12,13 +12,28 @@ import threading
 import time
 from _queue import Empty, SimpleQueue  # gevent and eventlet replace those in `queue`
 from _thread import TIMEOUT_MAX, RLock  # these two are never replaced
+from contextlib import suppress
+from contextvars import Context
 from types import BuiltinFunctionType
 from typing import TYPE_CHECKING, Any, Final, TypeAlias
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-__all__ = ["Empty", "OneShotEvent", "RLock", "SimpleQueue", "Thread", "sleep", "start", "uses_greenlets"]
+__all__ = [
+    "IS_FREE_THREADED",
+    "Empty",
+    "OneShotEvent",
+    "RLock",
+    "SimpleQueue",
+    "Thread",
+    "disown",
+    "sleep",
+    "start",
+    "uses_greenlets",
+]
+
+IS_FREE_THREADED: Final = "t" in getattr(sys, "abiflags", "")
 
 MIN_PAUSE: Final = 0.001
 MAX_PAUSE: Final = 0.05
@@ -103,7 +118,23 @@ Thread: TypeAlias = threading.Thread | SystemThread
 
 
 def start(target: Callable[[], object], name: str) -> Thread:
-    """Start a daemon thread. Raises RuntimeError if the system provides none."""
+    """Start a daemon thread with an empty context. Raises RuntimeError if the system provides none."""
     thread = SystemThread(target) if uses_greenlets() else threading.Thread(target=target, name=name, daemon=True)
-    thread.start()
+    # A thread of free-threaded Python inherits the context. It would keep the caller's values alive, and show them to
+    # the handlers of all other callers.
+    Context().run(thread.start)
     return thread
+
+
+def disown(*objects: object) -> None:
+    """Let any thread delete these new objects as soon as it drops their last reference.
+
+    Free-threaded Python leaves that to the thread that has created an object, which may be blocked for good. That
+    thread counts its references apart from those of the others, and stops owning the object when its count reaches
+    zero. So another thread adds enough references, and this one drops them.
+    """
+    if IS_FREE_THREADED:
+        references: list[object] = []
+        with suppress(RuntimeError):  # no thread: the objects are only deleted later
+            start(lambda: references.extend(objects * max(map(sys.getrefcount, objects))), "gocore-etcd-disown").join(1)
+        references.clear()
