@@ -18,7 +18,7 @@ pub(crate) struct Options {
     platforms: Vec<Platform>,
 }
 
-/// Builds the sdist and a wheel for each platform into `target/wheels`; with arguments, only the wheels for these. On
+/// Builds the sdist and the wheels for each platform into `target/wheels`; with arguments, only the wheels for these. On
 /// macOS, the sdist and a wheel for that machine.
 pub(crate) fn run(options: &Options) -> Result<()> {
     let out = python::create_wheels_dir()?;
@@ -31,7 +31,7 @@ pub(crate) fn run(options: &Options) -> Result<()> {
         }
     }
     for &platform in if chosen.is_empty() { &Platform::ALL[..] } else { chosen } {
-        println!("{}", python::portable_wheel(platform, "release", &out)?.display());
+        python::portable_wheels(platform, "release", &out)?.iter().for_each(|wheel| println!("{}", wheel.display()));
     }
     Ok(())
 }

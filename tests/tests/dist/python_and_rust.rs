@@ -73,10 +73,11 @@ fn auditwheel_accepts_every_wheel_for_glibc() {
     let tools = Python::with_tools().expect("the tools");
     // On a machine with glibc, auditwheel cannot read wheels for musl.
     // The wheel of the command line has a static program, which needs no glibc.
-    for wheel in
-        release_files_ending_in(".whl").into_iter().filter(|wheel| wheel.to_string_lossy().contains("abi3-manylinux"))
-    {
-        let wheel = wheel.to_str().expect("text");
+    let files = release_files_ending_in(".whl");
+    let with_tag = |tag| files.iter().filter_map(|wheel| wheel.to_str()).filter(move |wheel| wheel.contains(tag));
+    let (abi3, free_threaded) = (with_tag("abi3-manylinux"), with_tag("t-manylinux"));
+    assert_eq!(abi3.clone().count(), free_threaded.clone().count(), "{files:?}");
+    for wheel in abi3.chain(free_threaded) {
         let output = tools.output(["-m", "auditwheel", "show", wheel]).expect("auditwheel");
         let needs_supported_glibc = (17..=28).any(|minor| output.contains(&format!("\"manylinux_2_{minor}_")));
         assert!(needs_supported_glibc, "{wheel}: {output}");

@@ -1,5 +1,8 @@
 //! Runs pytest on the installed wheel, with the default interpreter and with other Python versions.
 
+use std::fmt::Display;
+use std::path::{Path, PathBuf};
+
 use gocore_etcd_tests::python::{self, Python};
 use gocore_etcd_tests::skip::skips_long_test;
 use gocore_etcd_tests::skip_unsupported;
@@ -30,4 +33,31 @@ fn the_same_wheel_works_with_the_other_interpreters_of_the_machine() {
     for other in other_pythons {
         pytest(&other.install(&wheel, &dir.path().join("env")).unwrap_or_else(|why| panic!("{why:#}")));
     }
+}
+
+#[test]
+fn the_same_wheel_works_with_the_newest_interpreter() {
+    pytest_with("the wheel on the newest Python", Python::newest, |_, out| python::wheel("dev", out));
+}
+
+#[test]
+fn the_package_works_without_the_gil() {
+    pytest_with("free-threaded Python", Python::free_threaded, |python, out| python::wheel_for(python, "dev", out));
+}
+
+fn pytest_with<E: Display>(
+    what: &str,
+    install: fn() -> Result<Python, E>,
+    build: fn(&Python, &Path) -> Result<PathBuf, E>,
+) {
+    if skips_long_test(what) {
+        return;
+    }
+    let python = match install() {
+        Ok(python) => python,
+        Err(why) => return skip_unsupported(what, format!("{why:#}").lines().next().unwrap_or_default()),
+    };
+    let dir = tempfile::tempdir().expect("a directory");
+    let wheel = build(&python, dir.path()).unwrap_or_else(|why| panic!("{why:#}"));
+    pytest(&python.install_with_own_tools(&wheel, &dir.path().join("env")).unwrap_or_else(|why| panic!("{why:#}")));
 }

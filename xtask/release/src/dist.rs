@@ -41,7 +41,7 @@ pub fn make(platforms: &[Platform], profile: &str, out: &Path) -> Result<Vec<Pat
                 deb_and_rpm::packages(&library, &program, platform, staged)?;
             }
             step("the wheels");
-            python::portable_wheel(platform, profile, staged)?;
+            python::portable_wheels(platform, profile, staged)?;
             program::wheel(&program, platform, staged)?;
         }
         eprintln!("gocore_etcd: packing the wheel etcd3, the sdist and the crate ...");

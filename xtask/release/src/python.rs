@@ -14,10 +14,11 @@ use crate::build_cache::build_if_changed;
 use crate::paths;
 
 mod etcd3;
+mod newest;
 mod packages;
 
 pub use etcd3::etcd3_wheel;
-pub use packages::{create_wheels_dir, portable_wheel, sdist, wheel};
+pub use packages::{create_wheels_dir, portable_wheels, sdist, wheel, wheel_for};
 
 /// The files that determine the content of the wheel.
 const SOURCES: [&str; 10] = [
@@ -174,11 +175,15 @@ impl Python {
         let interpreter = python.0.to_string_lossy().into_owned();
         let quiet = ["-m", "pip", "--quiet", "--disable-pip-version-check", "--python", &interpreter];
         tools.run(quiet.into_iter().chain(["install", "--no-index", "--no-deps", &package]))?;
-        // Append the tools' packages to the search path, so that the environment's own packages have precedence.
-        let site = "import site; print(site.getsitepackages()[0])";
-        let (own_site, tools_site) = (python.output(["-c", site])?, tools.output(["-c", site])?);
-        fs::write(Path::new(own_site.trim()).join("tools.pth"), tools_site)?;
+        python.add_tools()?;
         Ok(python)
+    }
+
+    /// Appends the tools' packages to the search path, so that the environment's own packages have precedence.
+    fn add_tools(&self) -> Result<()> {
+        let site = "import site; print(site.getsitepackages()[0])";
+        let (own_site, tools_site) = (self.output(["-c", site])?, Self::with_tools()?.output(["-c", site])?);
+        Ok(fs::write(Path::new(own_site.trim()).join("tools.pth"), tools_site)?)
     }
 
     /// A command that runs this interpreter, without the environment variables that change Python's search path or

@@ -13,27 +13,45 @@ use crate::paths::{self, lock};
 use crate::platform::{Platform, host};
 use crate::zig::Zig;
 
+/// The version of free-threaded CPython that has wheels. Such an interpreter cannot load the wheel for all versions.
+pub(super) const FREE_THREADED_VERSION: &str = "3.14";
+
 /// Builds a wheel for this machine into `out`, with one of cargo's profiles, and returns its path.
 ///
 /// # Errors
 /// The output of maturin.
 pub fn wheel(profile: &str, out: &Path) -> Result<PathBuf> {
-    let tools = Python::with_tools()?;
     // The wheel works with all versions (abi3). Using the same interpreter every time avoids rebuilding pyo3.
-    let interpreter = tools.0.to_string_lossy().into_owned();
+    wheel_for(&Python::with_tools()?, profile, out)
+}
+
+/// As [`wheel`], for this interpreter, which may be free-threaded.
+///
+/// # Errors
+/// The output of maturin.
+pub fn wheel_for(python: &Python, profile: &str, out: &Path) -> Result<PathBuf> {
+    let interpreter = python.0.to_string_lossy().into_owned();
     run_maturin("whl", out, &["build", "--locked", "--profile", profile, "--interpreter", &interpreter], None)
 }
 
-/// Builds a wheel for this platform into `out`, and returns its path. It works on every Linux distribution with glibc
-/// 2.28 or newer or, for a musl platform, with musl 1.2 or newer.
+/// Builds the wheels for this platform into `out`, and returns their paths. They work on every Linux distribution with
+/// glibc 2.28 or newer or, for a musl platform, with musl 1.2 or newer. With glibc, one is for free-threaded Python.
 ///
 /// # Errors
 /// The output of maturin, or why the platform's standard library or zig is missing.
-pub fn portable_wheel(platform: Platform, profile: &str, out: &Path) -> Result<PathBuf> {
+pub fn portable_wheels(platform: Platform, profile: &str, out: &Path) -> Result<Vec<PathBuf>> {
     let (target, zig) = (platform.installed_target()?, Zig::get()?);
     let portable = ["--zig", "--compatibility", platform.wheel_tag(), "--target", &target];
     let build = [&["build", "--locked", "--strip", "--profile", profile], &portable[..]].concat();
-    run_maturin(&format!("{}.whl", platform.architecture()), out, &build, Some((&zig, platform)))
+    let run = |args: &[&str]| {
+        run_maturin(&format!("{}.whl", platform.architecture()), out, &[&build, args].concat(), Some((&zig, platform)))
+    };
+    let mut wheels = vec![run(&[])?];
+    if !platform.is_musl() {
+        // maturin knows the settings of this interpreter, so it need not be installed.
+        wheels.push(run(&["--interpreter", &format!("python{FREE_THREADED_VERSION}t")])?);
+    }
+    Ok(wheels)
 }
 
 /// Builds the sdist into `out` and returns its path.
