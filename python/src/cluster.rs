@@ -1,6 +1,6 @@
 //! The members of the cluster, its revision, compaction, and raw calls.
 
-use gocore_etcd_core::bridge::Timeout;
+use gocore_etcd_core::bridge::{Timeout, add_members};
 use gocore_etcd_core::{Client as CoreClient, Cluster, Member, MemberStatus, Result};
 use pyo3::IntoPyObjectExt;
 use pyo3::prelude::*;
@@ -41,6 +41,14 @@ pub(crate) fn cluster_members(py: Python<'_>, client: &Client, timeout_ns: Optio
     prepare(py, client, Call::read("cluster.members", timeout_ns), |cluster| async move {
         Ok(cluster.members().await?.into_iter().map(member_fields).collect::<Vec<_>>())
     })
+}
+
+/// Starts listing the members, which the client then uses besides its endpoints.
+#[pyfunction]
+pub(crate) fn cluster_add_members(py: Python<'_>, client: &Client) -> PyResult<Operation> {
+    let call = Call::read("cluster.members", None);
+    let start = |client: CoreClient| async move { add_members(&client).await };
+    catch_errors(py, call.op, || client.prepare(call, start, |py, ()| Ok(py.None())))
 }
 
 /// Starts asking the members for their status; the result has the fields of `gocore_etcd.MemberStatus` for each.

@@ -40,7 +40,9 @@ mod _native {
     #[pymodule_export]
     use crate::client::{Client, client_close, client_connect, set_program_name};
     #[pymodule_export]
-    use crate::cluster::{client_raw_call, cluster_compact, cluster_members, cluster_revision, cluster_status};
+    use crate::cluster::{
+        client_raw_call, cluster_add_members, cluster_compact, cluster_members, cluster_revision, cluster_status,
+    };
     #[pymodule_export]
     use crate::config::custom_source::{ConfigNotifier, ConfigRequest, config_custom_source};
     #[pymodule_export]

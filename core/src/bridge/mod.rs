@@ -97,3 +97,12 @@ pub fn candidacy_states(
 
 #[cfg(test)]
 mod tests;
+
+/// Makes a client use the members that its cluster names, besides its own endpoints. 1 request, and 1 every 30 s.
+///
+/// # Errors
+/// DeadlineExceeded or Unavailable if etcd cannot be reached within the request timeout.
+pub async fn add_members(client: &crate::Client) -> crate::Result<()> {
+    let kv_client = client.kv_client();
+    Box::pin(kv_client.transport().add_members(kv_client.request_timeout())).await
+}

@@ -54,6 +54,40 @@ impl Transport {
         }
     }
 
+    /// Lists the members, and from then on uses them besides the current endpoints, which stay whatever the cluster
+    /// advertises. Adds none if etcd does not let the user list them.
+    ///
+    /// # Errors
+    /// If etcd is unavailable. Nothing is started then.
+    ///
+    /// # Cancel safety
+    /// Safe.
+    #[cfg(feature = "bridge")]
+    pub(crate) async fn add_members(&self, timeout: Duration) -> Result<()> {
+        const INTERVAL: Duration = Duration::from_secs(30);
+        let mut listed = match self.list_advertised(Deadline::after(timeout)).await {
+            Err(error) if error.is_retryable() => return Err(error),
+            listed => listed,
+        };
+        let given: Vec<_> = self.endpoints().iter().map(|endpoint| endpoint.address().clone()).collect();
+        let (transport, mut other_clusters) = (self.clone(), HashSet::new());
+        self.0.tasks.spawn(async move {
+            loop {
+                match listed {
+                    Ok(advertised) => {
+                        let deadline = Deadline::after(timeout);
+                        let found = transport.addresses_in_this_cluster(advertised, deadline, &mut other_clusters);
+                        transport.update_endpoints(found.await.into_iter().chain(given.clone()).collect());
+                    }
+                    Err(error) => tracing::debug!(%error, "the members could not be listed"),
+                }
+                tokio::time::sleep(jittered(INTERVAL)).await;
+                listed = transport.list_advertised(Deadline::after(timeout)).await;
+            }
+        });
+        Ok(())
+    }
+
     /// The advertised addresses that this client can use.
     async fn list_advertised(&self, deadline: Deadline) -> Result<AdvertisedAddresses> {
         let call = Call { op: "client.sync", key: &[], deadline, kind: CallKind::Read, sent: None };

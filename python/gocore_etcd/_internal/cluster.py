@@ -54,6 +54,13 @@ def raw_call(client: ClientBase, method: str, request: bytes | bytearray | memor
     return Call(op, lambda: _native.client_raw_call(native, nanos, name, message), unchanged_result)
 
 
+def add_members(client: ClientBase) -> Call[None]:
+    """Make a client use the members that its cluster names, besides its own endpoints."""
+    op = "cluster.members"
+    native = client._native_client(op)  # noqa: SLF001
+    return Call(op, lambda: _native.cluster_add_members(native), discard_result)
+
+
 def _read_members(answer: list[Any]) -> list[Member]:
     return [lazy_imports.cluster.Member(*fields) for fields in answer]
 

@@ -1,19 +1,26 @@
-"""The client of gocore_etcd behind a client of this package, and the translation of its errors."""
+"""The clients of gocore_etcd behind a client of this package, and the translation of their errors."""
 
 from __future__ import annotations
 
 import asyncio
+import logging
 import os
+import time
 from contextlib import contextmanager, suppress
 from typing import TYPE_CHECKING
 
-from gocore_etcd import Client, ErrorKind, EtcdError
+from gocore_etcd import Client, DeadlineExceededError, ErrorKind, EtcdError, PermissionDeniedError, UnavailableError
+from gocore_etcd._internal.cluster import add_members
+from gocore_etcd._internal.shared.call import run_sync
 
 from . import exceptions
 from .exceptions import RpcError, StatusCode
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
+
+OUTAGE_WARNING_DELAY = 3
+"""How long watches may be without a member before a warning is logged, in seconds."""
 
 _EXCEPTIONS: dict[ErrorKind, type[Exception]] = {
     ErrorKind.UNAVAILABLE: exceptions.ConnectionFailedError,
@@ -33,6 +40,15 @@ _CODES = {
     ErrorKind.UNAUTHENTICATED: StatusCode.UNAUTHENTICATED,
 }
 
+_log = logging.getLogger(__package__)
+
+
+def exception_for(error: EtcdError) -> Exception:
+    """Return the exception of python-etcd3 for an error."""
+    if error.kind in _EXCEPTIONS:
+        return _EXCEPTIONS[error.kind](str(error))
+    return RpcError(_CODES.get(error.kind, StatusCode.UNKNOWN), str(error))
+
 
 @contextmanager
 def blocking() -> Iterator[None]:
@@ -46,41 +62,113 @@ def blocking() -> Iterator[None]:
         asyncio._set_running_loop(None)  # noqa: SLF001
         yield
     except EtcdError as error:
-        if error.kind in _EXCEPTIONS:
-            raise _EXCEPTIONS[error.kind](str(error)) from error
-        raise RpcError(_CODES.get(error.kind, StatusCode.UNKNOWN), str(error)) from error
+        raise exception_for(error) from error
     finally:
         asyncio._set_running_loop(loop)  # noqa: SLF001
 
 
-class Connection:
-    """Creates a client for each process that uses it, and closes it when nothing refers to it."""
+@contextmanager
+def also_as_rpc_errors() -> Iterator[None]:
+    """Make the errors of an outage RpcErrors too, for the calls whose errors python-etcd3 does not translate."""
+    try:
+        yield
+    except exceptions.ConnectionFailedError as error:
+        raise exceptions._FailedRpcError(StatusCode.UNAVAILABLE, *error.args) from error.__cause__  # noqa: SLF001
+    except exceptions.ConnectionTimeoutError as error:
+        raise exceptions._TimedOutRpcError(StatusCode.DEADLINE_EXCEEDED, *error.args) from error.__cause__  # noqa: SLF001
 
-    def __init__(self, connect: Callable[[], Client]) -> None:
+
+@contextmanager
+def _classified_by_endpoints(client: Client) -> Iterator[Client]:
+    """Report an outage as gRPC does: a timeout if an endpoint is silent, and a failure if all refuse the connection.
+
+    gocore_etcd tries again until the deadline, so its own error depends on what it was doing at that moment.
+    """
+    try:
+        yield client
+    except (DeadlineExceededError, UnavailableError) as error:
+        failures = [each["failure"] or "" for each in client.status()["endpoints"]]
+        # A member without a quorum is connected.
+        if not all(failures) or any("quorum" in failure or "etcdserver" in failure for failure in failures):
+            raise
+        if any("no answer" in failure for failure in failures):
+            raise exceptions.ConnectionTimeoutError(str(error)) from error
+        raise exceptions.ConnectionFailedError("; ".join(failures)) from error
+
+
+def check_connection(client: Client) -> None:
+    """Make a request, to raise the error of an outage or of a wrong password. The user needs no permission."""
+    with suppress(PermissionDeniedError):
+        client.cluster.revision()
+
+
+class Connection:
+    """Creates the clients of each process that uses it, and closes them when nothing refers to it.
+
+    With a single host, the first watch creates a second client, which also uses the members that the cluster names.
+    """
+
+    def __init__(self, connect: Callable[[], Client], *, has_one_host: bool) -> None:
         self._connect = connect
-        self._clients: dict[int, Client] = {}
+        self._has_one_host = has_one_host
+        self._clients: dict[tuple[int, bool], Client] = {}
+        """By the process, and by whether they use the other members."""
+        self._reported_outage: int | None = None
         self._is_closed = False
 
     @contextmanager
-    def use(self) -> Iterator[Client]:
-        """Provide the client of this process, as in :func:`blocking`."""
+    def use(self, *, only_given_hosts: bool = False) -> Iterator[Client]:
+        """Provide a client for a request, as in :func:`blocking`.
+
+        While the given host is down, requests follow the watches, because callbacks need them to work.
+        """
         with blocking():
-            if self._is_closed:
-                raise ValueError("the client was closed")
-            pid = os.getpid()
-            if pid not in self._clients:
-                # Without a lock, which a fork could leave locked. Of two threads, the first to finish wins.
-                new = self._connect()
-                if self._clients.setdefault(pid, new) is not new or self._is_closed:
+            client, other = self._client(uses_members=False), self._clients.get((os.getpid(), True))
+            if other and not only_given_hosts and not client.status()["connected"] and other.status()["connected"]:
+                client = other
+            with _classified_by_endpoints(client):
+                yield client
+
+    @contextmanager
+    def use_for_watch(self) -> Iterator[Client]:
+        """Provide the client for watches, as in :func:`blocking`."""
+        with blocking(), _classified_by_endpoints(self._client(uses_members=self._has_one_host)) as client:
+            yield client
+
+    def warn_of_outage(self) -> None:
+        """Log once for each outage that the watches have no member."""
+        with suppress(EtcdError):
+            status = self._clients[os.getpid(), self._has_one_host].status()
+            is_new = not status["connected"] and status["since"] != self._reported_outage
+            if is_new and time.time() - status["since"] >= OUTAGE_WARNING_DELAY:
+                self._reported_outage = status["since"]
+                failures = "; ".join(each["failure"] or each["address"] for each in status["endpoints"])
+                _log.warning("no member of etcd can be reached; the watches continue when one is back: %s", failures)
+
+    def _client(self, *, uses_members: bool) -> Client:
+        if self._is_closed:
+            raise ValueError("the client was closed")
+        key = os.getpid(), uses_members
+        if key not in self._clients:
+            # Without a lock, which a fork could leave locked. Of two threads, the first to finish wins.
+            new = self._connect()
+            try:
+                if uses_members:
+                    with _classified_by_endpoints(new):
+                        run_sync(add_members(new))
+                self._clients.setdefault(key, new)
+            finally:
+                if self._clients.get(key) is not new or self._is_closed:
                     new.close()
-            yield self._clients[pid]
+        return self._clients[key]
 
     def close(self, timeout: float = 5) -> None:
-        """Close the client of this process. What cannot be released in time ends with its TTL."""
+        """Close the clients of this process. What cannot be released in time ends with its TTL."""
         self._is_closed = True
-        if (client := self._clients.get(os.getpid())) is not None:
-            with blocking(), suppress(EtcdError):
-                client.close(timeout=timeout)
+        for uses_members in (False, True):
+            if (client := self._clients.get((os.getpid(), uses_members))) is not None:
+                with blocking(), suppress(EtcdError):
+                    client.close(timeout=timeout)
 
     def __del__(self) -> None:
         # Few programs for python-etcd3 close their clients, so there must be no ResourceWarning. At the end of the

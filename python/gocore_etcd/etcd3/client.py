@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import re
 from collections.abc import Iterable, Mapping
 from dataclasses import replace
 from functools import partial
@@ -11,7 +12,7 @@ from typing import TYPE_CHECKING, Any, NoReturn, Self, TypeAlias
 
 from gocore_etcd import DEFAULT, Client, TlsConfig
 
-from ._connection import Connection
+from ._connection import Connection, also_as_rpc_errors, check_connection
 from ._keys import Keys, KVMetadata
 from .exceptions import UnsupportedError
 from .leases import Leases
@@ -37,6 +38,9 @@ __all__ = [
 
 _File: TypeAlias = str | os.PathLike[str]
 _GrpcOptions: TypeAlias = Mapping[str, Any] | Iterable[tuple[str, Any]]
+
+_GRPC_PORT = 443
+"""The port of an address in a list that has none."""
 
 _SERVER_NAME_OPTION = "grpc.ssl_target_name_override"
 _NEEDLESS_OPTIONS = (
@@ -99,6 +103,19 @@ class Endpoint(_WithoutGrpc):
         self.credentials = replace(creds, server_name=server_name) if secure and creds and server_name else creds
         self.time_retry = time_retry
 
+    def _urls(self) -> list[str]:
+        """Return the URLs that the address stands for in gRPC's syntax for names."""
+        scheme, colon, rest = str(self.host).partition(":")
+        addresses = [self.netloc]
+        if colon and scheme in {"ipv4", "ipv6", "dns"}:
+            if re.match("//[^/]", rest):
+                raise UnsupportedError("a host that names its DNS server")
+            listed = self.netloc.partition(":")[2].lstrip("/").split(",")
+            addresses = [each if re.search(r":\d+$", each) else f"{each}:{_GRPC_PORT}" for each in listed]
+        elif colon and scheme.startswith("unix"):
+            raise UnsupportedError("Unix sockets")
+        return [f"{self.protocol}://{address}" for address in addresses]
+
     def __repr__(self) -> str:
         return f"Endpoint({self.protocol}://{self.netloc})"
 
@@ -140,12 +157,16 @@ class MultiEndpointEtcd3Client(Keys, Leases, Watches, Maintenance, _WithoutGrpc)
         tls, *others = (each.credentials if each.secure else None for each in self.endpoints.values())
         if any(other != tls for other in others):
             raise UnsupportedError("endpoints with different TLS settings")
-        urls = [f"{each.protocol}://{each.netloc}" for each in self.endpoints.values()]
+        urls = [url for each in self.endpoints.values() for url in each._urls()]  # noqa: SLF001
         connect = partial(Client, urls, username=user, password=password, tls=tls, request_timeout=timeout or DEFAULT)
-        self._connection = Connection(partial(connect, lazy=user is None))
+        self._connection = Connection(partial(connect, lazy=True), has_one_host=len(urls) == 1)
         if user is not None:
-            with self._connection.use():
-                pass  # A wrong password is reported here.
+            try:
+                with also_as_rpc_errors(), self._connection.use() as client:
+                    check_connection(client)
+            except BaseException:
+                self.close()
+                raise
 
     @staticmethod
     def get_secure_creds(ca_cert: _File, cert_key: _File | None = None, cert_cert: _File | None = None) -> TlsConfig:
@@ -174,6 +195,9 @@ class MultiEndpointEtcd3Client(Keys, Leases, Watches, Maintenance, _WithoutGrpc)
 
 class Etcd3Client(MultiEndpointEtcd3Client):
     """A client of one host. With ``ca_cert`` it uses TLS, and with ``cert_cert`` and ``cert_key`` a certificate.
+
+    As in gRPC, ``host`` may also be ``dns:///name``, or a list such as ``ipv4:10.0.0.1:2379,10.0.0.2``, whose last
+    address gets the ``port``.
 
     Of the ``grpc_options``, ``grpc.ssl_target_name_override`` sets the name in the server's certificate. Those for
     pings, HTTP/2, message lengths, reconnecting, retries and balancing have no effect. Others raise UnsupportedError.

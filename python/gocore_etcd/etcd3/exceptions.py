@@ -20,10 +20,11 @@ class InternalServerError(Etcd3Exception):
 
 
 class ConnectionFailedError(Etcd3Exception):
-    """No endpoint could be reached within the timeout."""
+    """No endpoint could be reached within the timeout. If TLS has failed, the message says why."""
 
     def __str__(self) -> str:
-        return "etcd connection failed"
+        reason = str(self.args[0]) if self.args else ""
+        return "etcd connection failed" + (f": {reason}" if "TLS" in reason or "expect https" in reason else "")
 
 
 class ConnectionTimeoutError(Etcd3Exception):
@@ -61,11 +62,13 @@ class StatusCode(enum.Enum):
 
     UNKNOWN = 2
     INVALID_ARGUMENT = 3
+    DEADLINE_EXCEEDED = 4
     NOT_FOUND = 5
     PERMISSION_DENIED = 7
     RESOURCE_EXHAUSTED = 8
     OUT_OF_RANGE = 11
     UNIMPLEMENTED = 12
+    UNAVAILABLE = 14
     UNAUTHENTICATED = 16
 
 
@@ -83,7 +86,8 @@ class RpcError(Exception):
         self._code = code
 
     def __reduce__(self) -> tuple[Any, ...]:
-        return RpcError, (self._code, str(self))
+        # Not the class that `__new__` has made, which has no name in this module.
+        return globals().get(type(self).__name__, RpcError), (self._code, *self.args)
 
     def code(self) -> Any:
         """Return the status: a ``grpc.StatusCode`` if the program has imported ``grpc``, else a :class:`StatusCode`."""
@@ -91,5 +95,13 @@ class RpcError(Exception):
 
     def details(self) -> str:
         """Return etcd's message, or that of the client if it has refused the request itself."""
-        message = str(self)
+        message = str(self.args[0])
         return message[max(message.rfind("etcdserver: "), 0) :]
+
+
+class _FailedRpcError(RpcError, ConnectionFailedError):
+    """A failed connection where python-etcd3 passes on the error of gRPC."""
+
+
+class _TimedOutRpcError(RpcError, ConnectionTimeoutError):
+    """A timeout where python-etcd3 passes on the error of gRPC."""

@@ -2,15 +2,16 @@
 
 from __future__ import annotations
 
+from contextlib import suppress
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, NoReturn
 
 from gocore_etcd import DEFAULT, Timeout
 
 from . import etcdrpc
-from ._connection import Connected
+from ._connection import Connected, also_as_rpc_errors
 from ._protobuf import Message, encode
-from .exceptions import UnsupportedError
+from .exceptions import RpcError, UnsupportedError
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator
@@ -78,7 +79,7 @@ class Maintenance(Connected):
     @property
     def members(self) -> Iterator[Member]:
         """The members of the cluster."""
-        with self._connection.use() as client:
+        with also_as_rpc_errors(), self._connection.use() as client:
             members = client.cluster.members()
         for each in members:
             yield Member(each.id, each.name, each.peer_urls, each.client_urls, self)
@@ -97,24 +98,24 @@ class Maintenance(Connected):
         self._call("Cluster/MemberRemove", (1, member_id))
 
     def status(self) -> Status:
-        """Return the status of the member that answers."""
+        """Return the status of the given host, or of one of several that works."""
         # `cluster.status()` would ask every member, and wait for those that cannot be reached from here.
-        status = self._call("Maintenance/Status")
+        status = self._call("Maintenance/Status", only_given_hosts=True)
         leader_id = status.number(4)
         leader = next((each for each in self.members if each.id == leader_id), None) if leader_id else None
         return Status(status.string(2), status.number(3), leader, status.number(5), status.number(6))
 
     def compact(self, revision: int, physical: bool = False) -> None:
         """Remove the history before a revision. With ``physical``, wait until it is gone from the database."""
-        self._call("KV/Compact", (1, revision), (2, bool(physical)), timeout=self.timeout)
+        self._long_call("KV/Compact", (1, revision), (2, bool(physical)))
 
     def defragment(self) -> None:
-        """Free the unused space in the database of the member that answers."""
-        self._call("Maintenance/Defragment", timeout=self.timeout)
+        """Free the unused space in the database of the member that :meth:`status` asks."""
+        self._long_call("Maintenance/Defragment", only_given_hosts=True)
 
     def hash(self) -> int:
-        """Return the hash of the database of the member that answers."""
-        return self._call("Maintenance/Hash", timeout=self.timeout).number(2)
+        """Return the hash of the database of the member that :meth:`status` asks."""
+        return self._long_call("Maintenance/Hash", only_given_hosts=True).number(2)
 
     def snapshot(self, file_obj: object) -> NoReturn:  # noqa: ARG002
         """Raise UnsupportedError."""
@@ -138,7 +139,17 @@ class Maintenance(Connected):
         response = self._call("Maintenance/Alarm", (1, action), (2, member_id), (3, alarm_type))
         return [Alarm(alarm.number(2), alarm.number(1)) for alarm in response.messages(2)]
 
-    def _call(self, method: str, *fields: tuple[int, int | str], timeout: Timeout = DEFAULT) -> Message:
+    def _long_call(self, method: str, *fields: tuple[int, int | str], only_given_hosts: bool = False) -> Message:
+        """Call a method that has no default timeout, because its time grows with the database."""
+        if self.timeout is None:
+            # Otherwise it would also wait forever for a connection. A refusal shows that there is one.
+            with suppress(RpcError):
+                self._call("Maintenance/Status", only_given_hosts=only_given_hosts)
+        return self._call(method, *fields, timeout=self.timeout, only_given_hosts=only_given_hosts)
+
+    def _call(
+        self, method: str, *fields: tuple[int, int | str], timeout: Timeout = DEFAULT, only_given_hosts: bool = False
+    ) -> Message:
         """Call a method with these fields, by their numbers in etcd's ``rpc.proto``."""
-        with self._connection.use() as client:
+        with self._connection.use(only_given_hosts=only_given_hosts) as client:
             return Message(client.raw_call(f"/etcdserverpb.{method}", encode(*fields), timeout=timeout))

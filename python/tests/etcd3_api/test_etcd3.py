@@ -2,6 +2,7 @@
 
 import asyncio
 import gc
+import os
 import pickle
 import queue
 import threading
@@ -10,7 +11,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
-from gocore_etcd import etcd3
+from gocore_etcd import TlsConfig, etcd3
 from gocore_etcd.etcd3 import _protobuf, etcdrpc, exceptions
 from gocore_etcd.testing import Etcd
 from support.helpers import enable_auth, post, request_count, reserved_port, watcher_count
@@ -218,6 +219,46 @@ def test_calls_watches_and_locks_survive_a_member(etcd_cluster):
             etcd_cluster.start(member)
 
 
+def test_the_watches_of_one_host_continue_at_another_member_or_warn(etcd_cluster, until, caplog):
+    given, *others = etcd_cluster.endpoints
+    with connect(given, timeout=3) as old, connect(others[0], timeout=60) as writer:
+        until(lambda: writer.get("/k"))
+        (events, _), responses = old.watch("/k"), queue.Queue()
+        old.add_watch_callback("/k", responses.put)
+        etcd_cluster.stop(given)
+        etcd_cluster.leader()
+        writer.put("/k", "v")
+        assert (events.next(60).value, responses.get(timeout=60).events[0].value) == (b"v", b"v")
+        with ThreadPoolExecutor() as pool:
+            for call in [pool.submit(each) for each in (old.status, old.hash, old.defragment)]:
+                assert isinstance(call.exception(), exceptions.ConnectionFailedError)
+        assert (old.get("/k")[0], "no member" in caplog.text) == (b"v", False)
+        etcd_cluster.stop(*others)
+        until(lambda: "no member of etcd can be reached" in caplog.text)
+        etcd_cluster.start(*etcd_cluster.endpoints)
+
+
+@pytest.mark.skipif("GOCORE_ETCD_ALL" not in os.environ, reason="waits for the default timeout")
+def test_calls_without_a_timeout_fail_without_a_server():
+    with reserved_port() as port, etcd3.client(*port.getsockname()) as old, ThreadPoolExecutor() as pool:
+        for call in [pool.submit(each) for each in (old.defragment, old.hash, lambda: old.compact(1))]:
+            assert isinstance(call.exception(60), exceptions.ConnectionFailedError)
+
+
+def test_a_host_may_list_members_of_which_one_is_gone(endpoint):
+    host, port = endpoint.split(":")
+    with reserved_port() as dead, etcd3.client(f"ipv4:{host}:{dead.getsockname()[1]},{host}", port) as old:
+        assert old.get("/k") == (None, None)
+
+
+def test_a_failure_of_tls_is_explained(endpoint):
+    with (
+        etcd3.MultiEndpointEtcd3Client([etcd3.Endpoint(*endpoint.split(":"), creds=TlsConfig())], timeout=2) as old,
+        pytest.raises(exceptions.ConnectionFailedError, match=r"etcd connection failed: .*TLS handshake failed"),
+    ):
+        old.get("/k")
+
+
 def test_members_are_added_updated_and_removed(etcd, old):
     with reserved_port() as one, reserved_port() as two:
         first, second = ([f"http://127.0.0.1:{port.getsockname()[1]}"] for port in (one, two))
@@ -258,6 +299,7 @@ def test_outages_and_a_closed_client_raise_the_exceptions_of_the_original(etcd):
         with pytest.raises(exceptions.ConnectionFailedError) as failed:
             old.get("/k")
         assert etcd.endpoint in str(failed.value.__cause__)
+        assert str(failed.value) == "etcd connection failed"
     with pytest.raises(ValueError, match="closed"):
         old.get("/k")
 

@@ -1,9 +1,11 @@
 """``gocore_etcd.etcd3`` beside python-etcd3 from PyPI, which runs in an environment of its own."""
 
+import json
 import os
 import subprocess
 import sys
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import ExitStack
 from pathlib import Path
 
 import pytest
@@ -24,22 +26,45 @@ for line in sys.stdin:
 """
 
 
-def test_calls_return_and_raise_what_those_of_the_original_do():
+def commands(program):
+    """Return the commands that run a program with the original and with ours."""
     # The native module of the next import may belong to another interpreter, whose packages are on the path.
     pytest.importorskip("grpc", exc_type=ImportError)
-    tour = Path(__file__).with_name("tour.py").read_text()
+    source = Path(__file__).with_name(program).read_text()
     alias = (Path(__file__).parents[2] / "etcd3_alias.py").read_text()
+    return [ORIGINAL, "-c", source], [sys.executable, "-c", alias + source]
 
-    def run(python, source):
+
+def test_calls_return_and_raise_what_those_of_the_original_do():
+    def run(command):
         with Etcd() as etcd:
-            command = [python, "-c", source, etcd.endpoint.split(":")[1]]
-            done = subprocess.run(command, capture_output=True, text=True, timeout=200)
+            done = subprocess.run([*command, etcd.endpoint.split(":")[1]], capture_output=True, text=True, timeout=200)
         assert done.returncode == 0, done.stderr
         return done.stdout.splitlines()
 
-    expected = run(ORIGINAL, tour)
+    expected, ours = map(run, commands("tour.py"))
     assert len(expected) > 150
-    assert run(sys.executable, alias + tour) == expected
+    assert ours == expected
+
+
+@pytest.mark.parametrize("fault", ["stop", "freeze"])
+def test_without_etcd_calls_raise_what_those_of_the_original_do(fault):
+    pipes = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE, "text": True}
+    with Etcd() as etcd, ExitStack() as stack:
+        port, programs = etcd.endpoint.split(":")[1], []
+        for command in commands("outage.py"):
+            programs.append(stack.enter_context(subprocess.Popen([*command, port], **pipes)))
+            stack.callback(programs[-1].kill)
+        for program in programs:
+            assert program.stdout.readline() == "\n"
+        getattr(etcd, fault)()
+        for program in programs:
+            print(file=program.stdin, flush=True)
+        expected, ours = (json.loads(program.stdout.readline()) for program in programs)
+    # For these two, the original raises the errors of gRPC, and ours classes that are both.
+    for name in ("login", "members"):
+        assert {*expected.pop(name), "Etcd3Exception"} < set(ours.pop(name))
+    assert ours == expected
 
 
 @pytest.fixture

@@ -5,6 +5,7 @@ Its argument is the port of an etcd that nothing has used yet, so the revisions 
 
 import queue
 import sys
+import threading
 
 import etcd3
 import grpc
@@ -128,6 +129,38 @@ def watches():
     show(responses.get)
 
 
+def callbacks():
+    """Changes that arrive during a callback keep their grouping and their order, also across watches."""
+    seen, written = queue.Queue(), threading.Event()
+
+    def callback(response):
+        written.wait()
+        seen.put((threading.get_ident(), response.header.revision, [event.key for event in response.events]))
+
+    ids = [etcd.add_watch_prefix_callback(prefix, callback) for prefix in ("/x", "/y", "/z")]
+    keys = [f"/{name}" for name in "xxyxzzyxyzzx"]
+    for key in keys:
+        etcd.put(key, "v")
+    etcd.transaction([], [t.put("/y1", "v"), t.put("/y2", "v")], [])
+    written.set()
+    calls = [seen.get() for _ in range(len(keys) + 1)]
+    print(len({thread for thread, *_ in calls}), [rest for _, *rest in calls])
+    for watch_id in ids:
+        etcd.cancel_watch(watch_id)
+    responses, cancel = etcd.watch_response("/x")
+    for value in "123":
+        etcd.put("/x", value)
+    for _ in range(3):
+        show(next, responses)
+    cancel()
+
+
+def hosts():
+    port = int(sys.argv[1])
+    for host in ("dns:///127.0.0.1", "dns:127.0.0.1", "ipv4:127.0.0.1", f"ipv4:127.0.0.1:{port},127.0.0.1"):
+        show(etcd3.client(host, port, timeout=60).get, "/x")
+
+
 def locks():
     lock, other = etcd.lock("k"), etcd.lock("k")
     print(lock.key, lock.name, lock.ttl, lock.lease, len(lock.uuid))
@@ -148,5 +181,5 @@ def maintenance():
     print(plain(etcd.members), type(etcd.hash()), etcd.status().db_size > 0, etcd.status().raft_index > 20)
 
 
-for part in (keys, transactions, leases, watches, locks, maintenance):
+for part in (keys, transactions, leases, watches, callbacks, hosts, locks, maintenance):
     part()

@@ -1,0 +1,145 @@
+"""A watch of gocore_etcd as a source of responses."""
+
+from __future__ import annotations
+
+from collections import deque
+from contextlib import suppress
+from dataclasses import dataclass
+from time import monotonic
+from typing import TYPE_CHECKING, TypeAlias
+
+import gocore_etcd
+from gocore_etcd import Change, Changes, Connected, Key, KeyValue, Range
+from gocore_etcd._internal.shared.call import run_sync
+
+from . import etcdrpc
+from ._connection import OUTAGE_WARNING_DELAY, Connection, blocking, check_connection, exception_for
+from .events import Event, new_event
+from .exceptions import ConnectionTimeoutError, RevisionCompactedError, WatchTimedOut
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable
+
+    from gocore_etcd._internal.shared.call import Call
+
+
+@dataclass
+class WatchResponse:
+    """The events of one revision, which the header has."""
+
+    __module__ = "gocore_etcd.etcd3.watch"
+
+    header: etcdrpc.ResponseHeader
+    events: list[Event]
+
+
+Item: TypeAlias = WatchResponse | Exception
+"""A response, or the error that has ended the watch."""
+
+
+class Stream:
+    """The responses of one watch."""
+
+    def __init__(  # noqa: PLR0917
+        self,
+        connection: Connection,
+        key: Key,
+        range_end: Key | None = None,
+        start_revision: int | None = None,
+        progress_notify: bool = False,  # noqa: ARG002 - gocore_etcd keeps the progress to itself
+        filters: Iterable[int] | None = None,
+        prev_kv: bool = False,
+    ) -> None:
+        self._connection = connection  # which is closed when nothing refers to it
+        self._is_connected = True
+        self.arrived: deque[Item] = deque()
+        self.has_ended = self.is_cancelled = False
+        left_out = set(map(etcdrpc.WatchCreateRequest.FilterType, filters or ()))
+        keys = Range.between(key or b"\0", range_end or b"")
+        try:
+            with connection.use_for_watch() as client:
+                if start_revision:
+                    # Such a watch would start without a request, and so without an error in an outage.
+                    check_connection(client)
+                self._events = client.kv.watch(  # noqa: SLF001 - a `Watch` cannot wait together with others
+                    keys,
+                    start_revision=start_revision or 0,
+                    prev_kv=bool(prev_kv),
+                    no_put=etcdrpc.WatchCreateRequest.NOPUT in left_out,
+                    no_delete=etcdrpc.WatchCreateRequest.NODELETE in left_out,
+                    lossless=True,
+                    snapshot=False,
+                )._events
+        except ConnectionTimeoutError as error:
+            raise WatchTimedOut(*error.args) from error.__cause__
+
+    def cancel(self) -> None:
+        """End the watch. Any thread may call this."""
+        self.is_cancelled = True
+        self._events.close()
+
+    def read_ahead(self, count: int) -> bool:
+        """Fill ``arrived`` with up to ``count`` items, and return whether it has any. Never waits."""
+        try:
+            while len(self.arrived) < count and not self.has_ended and self._events.fill():
+                update = self._events.pop()
+                if isinstance(update, Changes) and update.changes:
+                    events = list(map(_event, update.changes))
+                    self.arrived.append(WatchResponse(etcdrpc.ResponseHeader(update.revision), events))
+                elif isinstance(update, Connected):
+                    self._is_connected = update.connected
+        except gocore_etcd.EtcdError as error:
+            if not isinstance(error, gocore_etcd.ClosedError):
+                self.arrived.append(_translated(error))
+            self.has_ended = True
+            self._events.close()
+        return bool(self.arrived)
+
+    def ready(self, seconds: float | None = None) -> Call[None]:
+        """Return a call that ends when there may be something to read."""
+        return self._events.ready(seconds)
+
+    def check_outage(self) -> float | None:
+        """Warn of an outage. Return in how many seconds to check again, or None while the watch is connected."""
+        if self._is_connected:
+            return None
+        self._connection.warn_of_outage()
+        return OUTAGE_WARNING_DELAY
+
+    def next(self, timeout: float | None) -> WatchResponse | None:
+        """Wait for the next response. None after the end of the watch, which an error is."""
+        deadline = None if timeout is None else monotonic() + timeout
+        while not self.read_ahead(1):
+            left = None if deadline is None else deadline - monotonic()
+            if self.has_ended:
+                return None
+            if left is not None and left <= 0:
+                raise WatchTimedOut
+            wait = min((each for each in (left, self.check_outage()) if each is not None), default=None)
+            with blocking(), suppress(gocore_etcd.DeadlineExceededError):
+                try:
+                    run_sync(self.ready(wait))
+                except gocore_etcd.ClosedError:
+                    return None
+        item = self.arrived.popleft()
+        if isinstance(item, Exception):
+            raise item
+        return item
+
+
+def _translated(error: gocore_etcd.EtcdError) -> Exception:
+    if isinstance(error, gocore_etcd.CompactedError):
+        translated: Exception = RevisionCompactedError(error.compact_revision or 0)
+    else:
+        translated = exception_for(error)
+    translated.__cause__ = error
+    return translated
+
+
+def _event(change: Change) -> Event:
+    if isinstance(change, gocore_etcd.Put):
+        event = etcdrpc.Event(etcdrpc.Event.PUT, change.kv)
+    else:
+        event = etcdrpc.Event(etcdrpc.Event.DELETE, KeyValue(change.key, b"", 0, change.revision, 0, 0))
+    event.prev_kv = getattr(change, "prev_kv", None) or event.prev_kv
+    return new_event(event)
