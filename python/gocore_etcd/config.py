@@ -67,8 +67,8 @@ class Manager(ManagerBase[T]):
     Args:
         name: the name of the configuration and of its file. Environment variables start with it.
         defaults: a dataclass, a pydantic model or a dict. The settings have the same type. If nothing is stored yet,
-            the defaults are saved, unless ``save_defaults`` is False. It may also be the class itself; then its fields
-            without a default are required.
+            the defaults are saved; see ``save_defaults``. It may also be the class itself; then its fields without a
+            default are required.
         path: the directory of the file ``{name}.yaml``, which is the base. By default the current directory.
         source: stores the base in this source instead of the file, for example ``client.config_source("billing")``
             or a :class:`CustomSource` of your own.
@@ -84,7 +84,8 @@ class Manager(ManagerBase[T]):
         class_environment: whether the values that a ``BaseSettings`` of pydantic-settings reads itself, from its
             variables, ``.env`` and its other sources, take precedence over stored ones. Each read reads them again.
             Otherwise they are defaults, and a warning names each stored value that hides one.
-        save_defaults: whether the defaults are saved if nothing is stored yet. From then on they count as set. Of a
+        save_defaults: whether the defaults are saved if nothing is stored yet. From then on they count as set. By
+            default they are, unless they contain a class with sources of its own, such as a ``BaseSettings``. Of a
             class, only constants are saved: no result of a validator or of a factory that computes, no secret (a
             ``SecretStr``, or a string with a name such as ``password``), and nothing that pydantic-settings was given
             or has read. Whether this is True or False, writes refuse a list with a ``SecretStr`` or such values.
@@ -109,14 +110,18 @@ class Manager(ManagerBase[T]):
 
     Raises:
         InvalidArgumentError: the name is not a valid file name, or the defaults or overrides cannot be stored.
-        TypeError: a configuration cannot hold the type of a field.
+            Or the sources of a ``BaseSettings`` leave out ``init_settings``, so that it takes no stored values.
+        TypeError: a configuration cannot hold a value of a dict of defaults.
 
     **Types.** A dataclass may have the scalars, ``Path``, ``timedelta`` (stored as ``1h30m``; a number other than 0
     needs a unit), ``datetime``, ``date`` and ``time`` (ISO 8601), ``Decimal`` (a string, with its digits), enums,
-    ``Literal``, lists, tuples, sets, dicts with string keys, other dataclasses, and unions of these. A dict of defaults
-    gives the values as they are stored, as a string where the default is one, and keeps keys without a default;
-    ``Manager::strict`` in the Rust reference says how they are compared.
+    ``Literal``, lists, tuples, sets, dicts with string keys, other dataclasses, and unions and aliases of these. A dict
+    of defaults gives the values as they are stored, as a string where the default is one, and keeps keys without a
+    default; ``Manager::strict`` in the Rust reference says how they are compared.
 
+    - Any other field is left to the class, also in a model: one with an object, an ``Iterable``, or a type that is
+      imported only for type checkers. It is never stored, and settings in which a source sets it are refused. An object
+      that the defaults were given stays, unless the class makes one there in place of a constant default.
     - A field gets the text of an unquoted value such as ``01234`` if its type allows a string and no number.
     - A section is read as its declared type. Further fields of a subclass are lost, with a warning: declare a union. In
       a union of classes with a ``Literal`` field, a layer can choose another class than that of the defaults.
@@ -215,7 +220,8 @@ class Manager(ManagerBase[T]):
     def unset(self, path: str, *, message: str = "", timeout: Timeout = DEFAULT) -> T:
         """Remove one value from the base, so that its default applies. Otherwise as :meth:`set`.
 
-        A setting that the base does not have is left as it is.
+        A setting that the base does not have is left as it is. An entry that the default of a class's dict has stays,
+        with a warning; so it does when :meth:`set` replaces the dict.
 
         Raises:
             NotFoundError: neither the base nor the active settings have this path.

@@ -7,7 +7,7 @@ import secrets
 from dataclasses import dataclass, field, replace
 from datetime import date
 from pathlib import Path
-from typing import Annotated, Any, Literal
+from typing import Annotated, Literal
 from zoneinfo import ZoneInfo
 
 import pytest
@@ -210,14 +210,6 @@ def test_what_pydantic_reads_and_writes_is_stored(make_manager, stored):
     assert make_manager(Model).read() == wanted
 
 
-def test_a_value_that_pydantic_cannot_write_is_named(make_manager):
-    class Model(pydantic.BaseModel):
-        handle: Any = object()
-
-    with pytest.raises(TypeError, match="handle: a configuration cannot hold object"):
-        make_manager(Model)
-
-
 class Disk(pydantic.BaseModel):
     kind: Literal["disk"] = "disk"
     size: int = 1
@@ -297,7 +289,8 @@ STORED = "{url: stored, millis: 2, replica: {host: stored, port: 7}, cache: {siz
 @pytest.mark.parametrize("class_environment", [False, True])
 @pytest.mark.parametrize("is_instance", [False, True])
 def test_the_variables_of_a_class_apply_and_are_not_saved(make_manager, stored, class_environment, is_instance):
-    assert make_manager(Service() if is_instance else Service, class_environment=class_environment).read() == Service()
+    defaults = Service() if is_instance else Service
+    assert make_manager(defaults, class_environment=class_environment, save_defaults=True).read() == Service()
     assert stored() == {"port": 80}
 
 

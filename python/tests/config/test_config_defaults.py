@@ -7,6 +7,7 @@ import copy
 import dataclasses
 import pickle
 from collections import deque
+from functools import partial
 
 import pytest
 
@@ -17,6 +18,12 @@ from support.app_settings import Settings
 pytest.importorskip("pydantic")
 import pydantic
 from pydantic_settings import BaseSettings
+
+
+@pytest.fixture
+def make_manager(make_manager):
+    """Managers that save their defaults also for a class with sources of its own."""
+    return partial(make_manager, save_defaults=True)
 
 
 def test_a_loaded_document_is_saved_as_it_was_written_also_after_a_copy(client, config_dir):

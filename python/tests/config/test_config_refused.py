@@ -1,7 +1,6 @@
 """Settings that the configuration manager refuses: the active ones stay."""
 
 import asyncio
-import dataclasses
 
 import pytest
 
@@ -69,17 +68,7 @@ def test_a_validator_may_refuse_by_returning_false(make_manager):
 
 
 def test_invalid_arguments_are_refused_by_name(make_manager, client):
-    @dataclasses.dataclass
-    class WithComplexField:
-        since: complex = 1j
-
-    @dataclasses.dataclass
-    class WithIntKeys:
-        names: dict[int, str] = dataclasses.field(default_factory=dict)
-
     for wrong, options, name in (
-        (WithComplexField(), {}, "since"),
-        (WithIntKeys(), {}, "names"),
         (dict, {}, "defaults"),
         (3, {}, "document"),
         (Settings(), {"overlays": [client]}, "overlays"),

@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING, Any, Final, Generic, TypeAlias, TypeVar
 
 from gocore_etcd import _native
 from gocore_etcd._errors import WrongContextError, invalid
+from gocore_etcd._internal.config.serialize import document_of
 from gocore_etcd._internal.config.settings import SettingsConverter, message_has_values
 from gocore_etcd._internal.shared import dispatch, log
 from gocore_etcd._internal.shared.arguments import check_str
@@ -132,6 +133,7 @@ class ManagerCalls(Generic[T]):
             op, lambda: _native.config_assign(native, time_left(), path, document, message), unchanged_result
         )
         yield from self._take_steps(step, time_left)
+        self._converter.warn_of_kept_entries(path, native.stored_values, self._active().document, is_set=bool(values))
         return self.get()
 
     def _write_calls(self, settings: T, timeout: Timeout) -> CallGenerator[None]:
@@ -222,7 +224,7 @@ class ManagerCalls(Generic[T]):
         # If another layer overrides a written value, the settings to be stored differ from the merged ones: check both.
         stored = self._converter.to_settings(write.inputs, write.settings)
         accepted, active = self._convert_and_validate(merged, write.settings), self._active()
-        if Document(stored) != accepted.document:
+        if document_of(stored) != accepted.document:
             self._check_valid(stored)
         self._converter.check_storable(write.settings, active.merged, merged)
         self._converter.check_aliases(write.document, write.before, merged, accepted.settings)
@@ -233,7 +235,8 @@ class ManagerCalls(Generic[T]):
         """Convert a document to valid settings. Fields that documents exclude are taken from ``template``."""
         settings = self._converter.to_settings(document, template)
         self._check_valid(settings)
-        converted = Document(settings)
+        converted = document_of(settings)
+        self._converter.check_objects(settings, document, converted)
         overriding_lists = self._converter.overriding_lists(document, converted)
         return ActiveSettings(converted, settings, document, overriding_lists=overriding_lists)
 

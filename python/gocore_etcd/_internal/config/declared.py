@@ -5,11 +5,12 @@ from __future__ import annotations
 import builtins
 import dataclasses
 import functools
+import sys
 import types
 import typing
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from contextlib import suppress
-from typing import Annotated, Any, TypeAlias, Union
+from typing import Annotated, Any, Final, TypeAlias, Union
 
 from gocore_etcd._internal.config.raw_value import MISSING
 
@@ -37,6 +38,8 @@ class Field:
     has_validator: bool = False
     """Whether it has a validator method, or its model has one that sees the input."""
     has_serializer: bool = False
+    is_resolved: bool = True
+    """False if its annotation names a type that is imported only for type checkers."""
 
     @property
     def is_required(self) -> bool:
@@ -91,21 +94,27 @@ def _fields(cls: Any) -> tuple[Field, ...]:
         return tuple(_pydantic_field(cls, name, info) for name, info in cls.model_fields.items())
     if not (dataclasses.is_dataclass(cls) or hasattr(cls, "__required_keys__") or hasattr(cls, "_fields")):
         return ()
-    hints: dict[str, Any] = {}
+    if dataclasses.is_dataclass(cls):
+        return tuple(_dataclass_field(cls, each) for each in dataclasses.fields(cls) if each.init)
     # pydantic can resolve annotations that `typing` cannot.
     with suppress(NameError):
-        hints = typing.get_type_hints(cls)
-    if not dataclasses.is_dataclass(cls):
-        return tuple(Field(name, name, hint) for name, hint in hints.items())
-    return tuple(
-        _dataclass_field(cls, each, hints.get(each.name, Any)) for each in dataclasses.fields(cls) if each.init
-    )
+        return tuple(Field(name, name, hint) for name, hint in typing.get_type_hints(cls).items())
+    return ()
 
 
-def _dataclass_field(cls: Any, field: dataclasses.Field[Any], annotation: Any) -> Field:
+def _dataclass_field(cls: Any, field: dataclasses.Field[Any]) -> Field:
+    owner = next(base for base in reversed(cls.__mro__) if field in getattr(base, "__dataclass_fields__", {}).values())
+    alone = type("Alone", (), {"__annotations__": {field.name: field.type}})
+    module = getattr(sys.modules.get(owner.__module__), "__dict__", {})
+    try:
+        annotation, is_resolved = typing.get_type_hints(alone, dict(vars(owner)), module)[field.name], True
+    except (NameError, AttributeError):
+        annotation, is_resolved = Any, False
     if info := getattr(cls, "__pydantic_fields__", {}).get(field.name):
         described = _pydantic_field(cls, field.name, info)
-        return dataclasses.replace(described, key=field.name, annotation=annotation, is_excluded=False)
+        return dataclasses.replace(
+            described, key=field.name, annotation=annotation, is_excluded=False, is_resolved=is_resolved
+        )
     return Field(
         field.name,
         field.name,
@@ -114,6 +123,7 @@ def _dataclass_field(cls: Any, field: dataclasses.Field[Any], annotation: Any) -
         None if field.default_factory is dataclasses.MISSING else field.default_factory,
         description=field.metadata.get("help") or "",
         is_secret=bool(field.metadata.get("secret", not field.repr)),
+        is_resolved=is_resolved,
     )
 
 
@@ -142,16 +152,28 @@ def _pydantic_field(cls: Any, name: str, info: Any) -> Field:
     )
 
 
+def wrapped_type(kind: Any) -> Any:
+    """Return the type for which ``Annotated``, ``Final``, an alias or a ``NewType`` stands; None for other types."""
+    origin, args = typing.get_origin(kind) or kind, typing.get_args(kind)
+    if (
+        origin is Annotated
+        or origin is Final
+        or getattr(origin, "_name", "") in {"Required", "NotRequired", "ReadOnly"}
+    ):
+        return args[0] if args else Any
+    inner = getattr(origin, "__value__", None) or getattr(kind, "__supertype__", None)
+    given = dict(zip(getattr(origin, "__type_params__", ()), args, strict=False))
+    if inner is not None and given and (parameters := getattr(inner, "__parameters__", ())):
+        return inner[tuple(given.get(each, Any) for each in parameters)]
+    return inner
+
+
 def unwrap_types(kinds: Iterable[Any]) -> Iterator[Any]:
-    """Yield the underlying types, unwrapping unions, ``Annotated``, type aliases, ``NewType`` and root models."""
+    """Yield the underlying types, unwrapping unions, root models, and what :func:`wrapped_type` does."""
     for kind in kinds:
-        inner = getattr(kind, "__value__", None) or getattr(kind, "__supertype__", None)
-        origin = typing.get_origin(kind)
-        if origin is Annotated or getattr(origin, "_name", "") in {"Required", "NotRequired", "ReadOnly"}:
-            yield from unwrap_types(typing.get_args(kind)[:1])
-        elif inner is not None:
+        if (inner := wrapped_type(kind)) is not None:
             yield from unwrap_types([inner])
-        elif origin in {Union, types.UnionType}:
+        elif typing.get_origin(kind) in {Union, types.UnionType}:
             yield from unwrap_types(typing.get_args(kind))
         elif has_fields(kind) and not is_section(kind):
             yield from unwrap_types([fields(kind)[0].annotation])

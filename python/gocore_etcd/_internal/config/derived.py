@@ -9,8 +9,8 @@ from typing import Any, NamedTuple, TypeAlias
 from gocore_etcd._internal.config.declared import Field, fields, is_section
 from gocore_etcd._internal.config.pydantic_model import add_excluded_fields
 from gocore_etcd._internal.config.raw_value import MISSING, Path, as_raw, replaced, value_at
+from gocore_etcd._internal.config.serialize import document_of
 from gocore_etcd._internal.config.typed import reader_of
-from gocore_etcd._native import Document
 
 Values: TypeAlias = dict[str, Any]
 """A document as nested dicts."""
@@ -24,6 +24,10 @@ class Place(NamedTuple):
     owner: Any
     has_sections: bool
     """Whether it holds a section, or a dict of sections, whose fields are places too."""
+
+    def holds_map(self) -> bool:
+        """Return whether its value is a dict or another mapping."""
+        return isinstance(getattr(self.owner, self.field.name, None), Mapping)
 
     def has_default(self) -> bool:
         """Return whether its value is the declared default."""
@@ -48,7 +52,7 @@ def places(value: Any, values: Any, path: Path = ()) -> Iterator[Place]:
 def outcome(read: Callable[[Any], Any], inputs: Values) -> Values:
     """Return what a class makes of some values; nothing if it refuses them."""
     with suppress(Exception):
-        return Document(read(as_raw(inputs))).nested()
+        return document_of(read(as_raw(inputs))).nested()
     return {}
 
 
@@ -84,7 +88,7 @@ def reproduced(
 def arguments_of(settings: Any) -> Values:
     """Return the values from which the class of some settings makes them again, without those that it does not need."""
     cls: Any = type(settings)
-    wanted = Document(settings).nested()
+    wanted = document_of(settings).nested()
 
     def read(raw: Any) -> Any:
         add_excluded_fields(raw, settings)
@@ -92,7 +96,7 @@ def arguments_of(settings: Any) -> Values:
 
     bare: Values = {}
     with suppress(Exception):
-        bare = Document(cls()).nested()
+        bare = document_of(cls()).nested()
     if bare == wanted and is_section(cls):
         return {}
     everywhere = list(places(settings, wanted))

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 
 from gocore_etcd._internal.config.declared import Field, fields
 from gocore_etcd._internal.config.raw_value import Path, normalize_name
-from gocore_etcd._internal.config.serialize import entries_of
+from gocore_etcd._internal.config.serialize import entries_of, holds_object
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -76,13 +76,14 @@ def _differing_fields(settings: Any, other: Any, path: Path = ()) -> Iterator[tu
 
 
 def excluded_values(settings: Any, path: Path = ()) -> Iterator[tuple[Path, Field, Any]]:
-    """Yield the fields at any depth that pydantic does not write, each with its path and its value."""
+    """Yield the fields at any depth that are not written, each with its path and its value."""
     for index, item in enumerate(settings) if isinstance(settings, list | tuple) else ():
         yield from excluded_values(item, (*path, index))
     for field, entry in _entries(settings):
-        yield from (
-            [((*path, field.key), field, entry)] if field.is_excluded else excluded_values(entry, (*path, field.key))
-        )
+        if field.is_excluded or (field in fields(type(settings)) and holds_object(settings, field)):
+            yield (*path, field.key), field, entry
+        else:
+            yield from excluded_values(entry, (*path, field.key))
 
 
 def _entries(settings: Any) -> Iterator[tuple[Field, Any]]:

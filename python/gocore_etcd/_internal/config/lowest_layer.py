@@ -19,10 +19,13 @@ from gocore_etcd._internal.config.native_field import NativeField, native_field,
 from gocore_etcd._internal.config.own_sources import from_own_sources, unconverted_values
 from gocore_etcd._internal.config.raw_value import MISSING, Path, as_raw, overlaid, replaced, value_at
 from gocore_etcd._internal.config.serialize import (
+    document_of,
     entries_of,
     has_own_sources,
+    holds_object,
     plain,
     walk_values,
+    without_objects,
     without_secrets_and_env,
 )
 from gocore_etcd._internal.config.typed import read_field, reader_of
@@ -58,7 +61,7 @@ class _Position:
 class LowestLayer:
     """The lowest layer for a dataclass or a pydantic model, or for an instance of one."""
 
-    def __init__(self, declared: Any, *, class_environment: bool, save_defaults: bool) -> None:
+    def __init__(self, declared: Any, *, class_environment: bool, save_defaults: bool | None) -> None:
         """Inspect the defaults. With ``class_environment``, what pydantic-settings reads is a layer of its own."""
         self._class_environment = class_environment
         self._incomplete: list[Any] = []
@@ -74,7 +77,7 @@ class LowestLayer:
         self.classes_with_sources: dict[Path, type] = {}
         self._constants: dict[Path, Any] = {}
         self._validated: list[Path] = []
-        self._whole = Document(self.settings).nested()
+        self._whole = document_of(self.settings).nested()
         self._public = Document(without_secrets_and_env(self.settings)).nested()
         self._missing: dict[Path, Any] = {}
         self._hidden_by_variables: dict[Path, Any] = {}
@@ -85,7 +88,9 @@ class LowestLayer:
         self.whole, self.public = (Document(replaced(each, self._missing)) for each in (self._whole, self._public))
         cls: Any = type(self.settings)
         self._read = reader_of(cls)
-        self.constants = Document(self._accepted_constants() if save_defaults else {})
+        # A saved default would hide a variable that is added for a later start.
+        self.saves_defaults = not self.classes_with_sources if save_defaults is None else save_defaults
+        self.constants = Document(self._accepted_constants() if self.saves_defaults else {})
         """The defaults that are saved. The first write to an empty base stores these fields even if unchanged."""
         self.bare = self._whole
         """What the class makes without any source, also without its own."""
@@ -172,22 +177,24 @@ class LowestLayer:
             if value is None:
                 self._missing[at.path] = MISSING
         elif at.arguments is MISSING and not is_variable and field.key in written:
-            declared = stored if type(default) is type(value) and default == value else plain(default)
+            declared = stored if type(default) is type(value) and default == value else _written(default)
             if declared != value_at(self._whole, at.path):
                 self.derived.append(at.path)
             if default is MISSING or declared is MISSING:
                 value, stored, at = None, None, dataclasses.replace(at, is_constant=False)
             else:
                 value, stored = default, declared
-                is_set = repr(plain(field.new_default())) != repr(plain(default)) or any(
-                    each.is_excluded for part in walk_values(default) for each in fields(type(part))
+                is_set = repr(_written(field.new_default())) != repr(_written(default)) or any(
+                    each.is_excluded or holds_object(part, each)
+                    for part in walk_values(default)
+                    for each in fields(type(part))
                 )
                 if not isinstance(stored, dict) and read_field(type(section), field, stored) != default:
                     at = dataclasses.replace(at, is_constant=False)
         elif at.arguments is MISSING and is_section(type(value)) and is_variable:
             # The class makes this section of its variables, not of its default.
             at = dataclasses.replace(at, arguments={})
-        if is_variable and (declared := plain(default)) is not MISSING:
+        if is_variable and (declared := _written(default)) is not MISSING:
             self._hidden_by_variables[path] = declared
         if not is_set:
             self.supplied.append(at.path)
@@ -230,6 +237,12 @@ class LowestLayer:
         return replaced({}, {path: value for path, value in self._constants.items() if path not in changed})
 
 
+def _written(default: Any) -> Any:
+    with suppress(TypeError):
+        return plain(without_objects(default))
+    return MISSING
+
+
 def _required_sections(cls: Any) -> Values:
     required = (field for field in fields(cls) if field.is_required and is_section(field.annotation))
     return {field.key: _required_sections(field.annotation) for field in required}
@@ -248,7 +261,7 @@ def _has_derived_field(value: Any) -> bool:
     """Return whether a list has a section with a value that is neither an argument nor a constant."""
     for item in (part for part in walk_values(value) if is_section(type(part))):
         arguments = arguments_of(item)
-        for place in (place for place in places(item, Document(item).nested()) if not place.has_sections):
+        for place in (place for place in places(item, document_of(item).nested()) if not place.has_sections):
             if place.field.is_computed or (value_at(arguments, place.path) is MISSING and not place.has_default()):
                 return True
     return False

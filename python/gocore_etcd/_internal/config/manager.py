@@ -16,6 +16,7 @@ from gocore_etcd._internal.config.change_handler import call_and_report_errors
 from gocore_etcd._internal.config.custom_source import SourceRunner, is_custom
 from gocore_etcd._internal.config.declared import has_secret_type, reachable_fields
 from gocore_etcd._internal.config.lowest_layer import LowestLayer, UnionVariant
+from gocore_etcd._internal.config.serialize import without_objects
 from gocore_etcd._internal.config.settings import SettingsConverter
 from gocore_etcd._internal.shared import dispatch, lifetime, program
 from gocore_etcd._internal.shared.arguments import check_str
@@ -75,7 +76,7 @@ def changed(old: object, new: object) -> bool:
     >>> changed({"hosts": ["a"]}, {"hosts": ["b"]})
     True
     """
-    return Document({"": old}) != Document({"": new})
+    return Document({"": without_objects(old)}) != Document({"": without_objects(new)})
 
 
 class ManagerBase(ManagerCalls[T]):
@@ -93,7 +94,7 @@ class ManagerBase(ManagerCalls[T]):
         environment: bool = False,
         environment_prefix: str | None = None,
         class_environment: bool = False,
-        save_defaults: bool = True,
+        save_defaults: bool | None = None,
         strict: bool = False,
         start_with_last_accepted: bool = False,
         report: bool = False,
@@ -130,7 +131,7 @@ class ManagerBase(ManagerCalls[T]):
             report=report,
             report_reasons=report_reasons,
             public_defaults=self._converter.public_defaults,
-            save_defaults=save_defaults,
+            save_defaults=self._converter.saves_defaults,
             lowest_layer=layer,
             secret_keys=[each.key for each in reachable_fields(type(default_settings), set()) if has_secret_type(each)],
             variants=layer.variants if layer else [],

@@ -15,23 +15,36 @@ def unconverted_values(cls: Any) -> dict[str, Any]:
     """Return what the sources of a class have for its fields, by their keys. Other classes have none."""
     if not has_own_sources(cls):
         return {}
-    import pydantic_settings as package  # noqa: PLC0415 - installed wherever there is such a class
-
     values: dict[str, Any] = {}
     # The class reads its sources again, and reports what is wrong with them.
     with suppress(Exception):
-        sources = cls.settings_customise_sources(
-            cls,
-            init_settings=package.InitSettingsSource(cls, {}),
-            env_settings=package.EnvSettingsSource(cls),
-            dotenv_settings=package.DotEnvSettingsSource(cls),
-            file_secret_settings=package.SecretsSettingsSource(cls),
-        )
-        for source in reversed(sources):
+        for source in reversed(_sources(cls, {})):
             found = by_keys(cls, source())
             known = {field.key: found[field.key] for field in fields(cls) if field.key in found}
             values = overlaid(values, Document(known).nested())
     return values
+
+
+def ignores_arguments(cls: Any) -> bool:
+    """Return whether none of the sources of a class passes on the arguments of its constructor."""
+    with suppress(Exception):
+        sources = _sources(cls, {"-": None})
+        # Those for files are subclasses of that for arguments.
+        is_listed = any(type(each).__name__ == "InitSettingsSource" for each in sources)
+        return not is_listed and all("-" not in each() for each in sources)
+    return False
+
+
+def _sources(cls: Any, arguments: dict[str, Any]) -> Any:
+    import pydantic_settings as package  # noqa: PLC0415 - installed wherever there is such a class
+
+    return cls.settings_customise_sources(
+        cls,
+        init_settings=package.InitSettingsSource(cls, arguments),
+        env_settings=package.EnvSettingsSource(cls),
+        dotenv_settings=package.DotEnvSettingsSource(cls),
+        file_secret_settings=package.SecretsSettingsSource(cls),
+    )
 
 
 def by_keys(cls: Any, values: dict[str, Any]) -> dict[str, Any]:

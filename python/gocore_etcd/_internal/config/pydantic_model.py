@@ -17,8 +17,8 @@ from typing import Any, Final
 from gocore_etcd._internal.config.declared import Field, fields
 from gocore_etcd._internal.config.names import match_fields
 from gocore_etcd._internal.config.notation import parse_value
-from gocore_etcd._internal.config.raw_value import RawMap, RawScalar, Variable, normalize_name, unwrap
-from gocore_etcd._internal.config.serialize import dump_model, entries_of
+from gocore_etcd._internal.config.raw_value import Given, RawMap, RawScalar, Variable, normalize_name, unwrap
+from gocore_etcd._internal.config.serialize import document_of, dump_model, entries_of, holds_object
 from gocore_etcd._native import Document, config_convert_scalar
 
 _NEEDS_STRING: Final = ("string_", "literal_", "enum", "path_", "bytes_", "url_", "uuid_", "ip_")
@@ -68,7 +68,7 @@ def validate_model(model_class: Any, raw: Any, options: dict[str, Any]) -> Any:
                 raise
         else:
             break
-    document = Document(model) if dotted_keys else Document()
+    document = document_of(model) if dotted_keys else Document()
     for path, problem in dotted_keys.items():
         # The model has no dict there, so it has ignored the entry.
         if path not in document:
@@ -77,7 +77,10 @@ def validate_model(model_class: Any, raw: Any, options: dict[str, Any]) -> Any:
 
 
 def add_excluded_fields(raw: Any, template: Any, only: Container[Field] | None = None) -> None:
-    """Copy the fields that models do not write (``exclude=True``) from ``template`` to ``raw``, unless it sets them."""
+    """Copy the unwritten fields (``exclude=True``, objects) from ``template`` to ``raw``, unless it has them.
+
+    Without ``only``, objects are copied only to required fields.
+    """
     if isinstance(raw, list) and isinstance(template, list | tuple):
         models = [(dump_model(item), item) for item in template if hasattr(type(item), "model_fields")]
         for item in raw if models else ():
@@ -87,12 +90,12 @@ def add_excluded_fields(raw: Any, template: Any, only: Container[Field] | None =
             add_excluded_fields(raw.get(key), entry, only)
     elif isinstance(raw, RawMap):
         for field in fields(type(template)):
-            if not field.is_excluded:
-                add_excluded_fields(raw.get(field.key), getattr(template, field.name, None), only)
-            elif (only is None or field in only) and not set(map(normalize_name, field.names)) & set(
-                map(normalize_name, raw)
-            ):
-                raw[field.key] = getattr(template, field.name, None)
+            value = getattr(template, field.name, None)
+            is_copied = field.is_excluded or field.is_required if only is None else field in only
+            if not (field.is_excluded or (is_copied and holds_object(template, field))):
+                add_excluded_fields(raw.get(field.key), value, only)
+            elif is_copied and not set(map(normalize_name, field.names)) & set(map(normalize_name, raw)):
+                raw[field.key] = value if field.is_excluded else Given(value)
 
 
 def _matching_model(values: Any, models: list[tuple[Any, Any]]) -> Any:

@@ -34,6 +34,13 @@ class Variable:
     parsed: Any
 
 
+@dataclass(frozen=True, slots=True, repr=False)
+class Given:
+    """An object that the program has given to its class, and that no document can hold."""
+
+    value: Any
+
+
 class RawMap(dict[str, Any]):
     """A map in a configuration."""
 
@@ -59,7 +66,7 @@ def unwrap(value: Any) -> Any:
     """Return a value without its source text. The content of a list or dict stays as it is."""
     if isinstance(value, Variable):
         return value.text
-    return value.value if isinstance(value, RawScalar) else value
+    return value.value if isinstance(value, RawScalar | Given) else value
 
 
 def as_collection(value: Any) -> Any:

@@ -7,14 +7,15 @@ import enum
 import functools
 import os
 import sys
+import typing
 from collections import deque
-from collections.abc import Iterator, Mapping
+from collections.abc import Generator, Iterable, Iterator, Mapping
 from collections.abc import Set as AbstractSet
 from contextlib import suppress
 from datetime import timedelta
 from typing import Any, ClassVar, Final, Protocol, TypeAlias
 
-from gocore_etcd._internal.config.declared import fields, reachable_fields
+from gocore_etcd._internal.config.declared import Field, fields, has_fields, parts_of, reachable_fields
 from gocore_etcd._internal.config.notation import format_value
 from gocore_etcd._internal.config.raw_value import MISSING
 from gocore_etcd._native import Document
@@ -50,7 +51,7 @@ def to_document_value(value: object, path: str) -> object:
     if dataclasses.is_dataclass(value) and not isinstance(value, type):
         return {field.name: getattr(value, field.name) for field in fields(type(value))}
     if hasattr(type(value), "model_dump"):
-        return dump_model(value)
+        return dump_model(value, skips_objects=False)
     if isinstance(value, os.PathLike):
         return os.fspath(value)
     if isinstance(value, AbstractSet | deque):
@@ -58,6 +59,61 @@ def to_document_value(value: object, path: str) -> object:
     if (string := format_value(value)) is not None:
         return string
     raise TypeError(f"{path}: a configuration cannot hold {type(value).__name__}: use a plain value, such as a string")
+
+
+def document_of(settings: Any) -> Document:
+    """Return the document of some settings. That of a class lacks the fields that :func:`holds_object` is true for."""
+    return Document(without_objects(settings) if has_fields(type(settings)) else settings)
+
+
+def holds_object(owner: Any, field: Field) -> bool:
+    """Return whether a field has a type or a value that no document can hold, so that it is left to its class."""
+    value, is_model = getattr(owner, field.name, None), hasattr(type(owner), "model_dump")
+    parts = [typing.get_origin(part) or part for part in parts_of(field.annotation)]
+    # pydantic makes an iterator of these, which writing would use up.
+    if Iterable in parts or Generator in parts or not (is_model or _can_read(type(owner), field)):
+        return True
+    if not (is_model or Any in parts or object in parts) or _is_plain(value):
+        return False
+    with suppress(ValueError, TypeError):
+        return not is_model or owner.model_dump(include={field.name}, mode="json", warnings=False) is MISSING
+    return True
+
+
+def _can_read(cls: type, field: Field) -> bool:
+    from gocore_etcd._internal.config.typed import can_read  # noqa: PLC0415 - it imports this module
+
+    return can_read(cls, field)
+
+
+def _is_plain(value: Any) -> bool:
+    """Return whether a document can hold a value, apart from the fields of its sections."""
+    if isinstance(value, (Mapping, *_COLLECTIONS)):
+        return all(map(_is_plain, value.values() if isinstance(value, Mapping) else value))
+    return isinstance(value, str | int | float | None) or has_fields(type(value)) or plain(value) is not MISSING
+
+
+def without_objects(value: Any) -> Any:
+    """Return a value with each section in it as a dict of the fields that hold no object."""
+    if hasattr(type(value), "model_dump"):
+        return dump_model(value)
+    if dataclasses.is_dataclass(value):
+        value = _held_fields(value)
+    if isinstance(value, Mapping):
+        return {key: without_objects(entry) for key, entry in value.items()}
+    return list(map(without_objects, value)) if isinstance(value, list | tuple) else value
+
+
+def _held_fields(section: Any) -> dict[str, Any]:
+    return {each.name: getattr(section, each.name) for each in fields(type(section)) if not holds_object(section, each)}
+
+
+def _object_fields(value: Any) -> dict[Any, Any]:
+    """Return the fields of the models in a value that hold objects, in the form of ``exclude`` of ``model_dump``."""
+    own = fields(type(value)) if hasattr(type(value), "model_dump") else ()
+    entries = dict(enumerate(value)) if isinstance(value, list | tuple) else entries_of(value)
+    inner = {key: found for key, entry in entries.items() if (found := _object_fields(entry))}
+    return inner | {field.name: True for field in own if holds_object(value, field)}
 
 
 def plain(value: Any) -> Any:
@@ -73,11 +129,11 @@ def without_secrets_and_env(value: Any) -> Any:
     That leaves out secrets, such as pydantic's ``SecretStr``, and what pydantic-settings has read from its sources.
     """
     if dataclasses.is_dataclass(value) and not isinstance(value, type):
-        return _without_secrets(to_document_value(value, ""))
+        return _without_secrets(_held_fields(value))
     if hasattr(type(value), "model_dump"):
         excluded = _environment_fields(value)
         return {} if excluded is True else dump_model(value, secrets=False, exclude=excluded or None)
-    return _without_secrets(value) if isinstance(value, Mapping) else value
+    return _without_secrets(value) if isinstance(value, Mapping) else without_objects(value)
 
 
 def has_own_sources(cls: Any) -> bool:
@@ -167,11 +223,13 @@ def entries_of(value: Any) -> dict[Any, Any]:
     return {}
 
 
-def dump_model(model: Any, *, secrets: bool = True, **options: Any) -> Any:
+def dump_model(model: Any, *, secrets: bool = True, skips_objects: bool = True, **options: Any) -> Any:
     """Convert a pydantic model to values from which it can be read again, so without computed fields."""
     from pydantic_core import PydanticSerializationError, to_jsonable_python  # noqa: PLC0415 - installed with pydantic
 
     options |= {"round_trip": True, "by_alias": True, "warnings": False}
+    if skips_objects and (objects := _object_fields(model)):
+        options["exclude"] = _united(objects, options.get("exclude") or {})
 
     def convert(value: Any, path: tuple[Any, ...]) -> Any:
         with suppress(PydanticSerializationError):
@@ -188,6 +246,13 @@ def dump_model(model: Any, *, secrets: bool = True, **options: Any) -> Any:
     as_json = functools.cache(lambda: _dump_fields(model, options | {"mode": "json"}))
     values = _dump_fields(model, options)
     return convert(_prepare_for_json(values if secrets else without_secrets_and_env(values)), ())
+
+
+def _united(one: Any, other: Any) -> Any:
+    """Return the union of two values of ``exclude``."""
+    if one is True or other is True:
+        return True
+    return {key: _united(one.get(key, {}), other.get(key, {})) for key in one | other}
 
 
 def _dump_fields(value: Any, options: dict[str, Any]) -> Any:

@@ -24,10 +24,17 @@ from gocore_etcd._internal.config.lossy_fields import (
     shadowed_by_alias,
 )
 from gocore_etcd._internal.config.lowest_layer import LowestLayer
-from gocore_etcd._internal.config.own_sources import by_keys, converted_values, unconverted_values, variable_of
+from gocore_etcd._internal.config.own_sources import (
+    by_keys,
+    converted_values,
+    ignores_arguments,
+    unconverted_values,
+    variable_of,
+)
 from gocore_etcd._internal.config.pydantic_model import add_excluded_fields
 from gocore_etcd._internal.config.raw_value import MISSING, Path, as_raw, overlaid, replaced, unwrap_deep, value_at
 from gocore_etcd._internal.config.serialize import (
+    document_of,
     dump_model,
     has_own_sources,
     plain,
@@ -52,7 +59,7 @@ _FROZEN = "%s: the stored value was derived from the defaults, and no longer fol
 class SettingsConverter(Generic[T]):
     """Converts documents to settings of one type."""
 
-    def __init__(self, op: str, declared: Any, *, class_environment: bool, save_defaults: bool) -> None:
+    def __init__(self, op: str, declared: Any, *, class_environment: bool, save_defaults: bool | None) -> None:
         cls: Any = declared if isinstance(declared, type) else type(declared)
         if isinstance(declared, type) and not has_fields(declared):
             raise TypeError(f"defaults: the class {declared.__name__} is neither a dataclass nor a pydantic model")
@@ -63,6 +70,10 @@ class SettingsConverter(Generic[T]):
         if self.is_typed:
             layer = LowestLayer(declared, class_environment=class_environment, save_defaults=save_defaults)
         self.lowest_layer = layer
+        has_sources = layer is None and any(has_own_sources(type(part)) for part in walk_values(declared))
+        self.saves_defaults = (
+            layer.saves_defaults if layer else not has_sources if save_defaults is None else save_defaults
+        )
         self.default_settings: T = layer.settings if layer else declared
         """The defaults as settings. Their required values are missing or None."""
         self.defaults = layer.whole if layer else Document(declared)
@@ -80,6 +91,9 @@ class SettingsConverter(Generic[T]):
         self._variables = layer.read_variables() if layer else {}
         if class_environment and not (layer and layer.classes_with_sources):
             raise invalid(op, "class_environment", "needs a class of pydantic-settings as the defaults")
+        for each in filter(ignores_arguments, layer.classes_with_sources.values() if layer else ()):
+            why = f"{each.__name__} takes no stored values: its settings_customise_sources leaves out init_settings"
+            raise invalid(op, "defaults", why)
         self.inputs = Document(layer.inputs(self._variables if class_environment else {})) if layer else self.defaults
         """What the class gets while no source is read."""
         self.is_complete = layer is None or layer.is_complete
@@ -96,7 +110,9 @@ class SettingsConverter(Generic[T]):
 
     def copy_to_change(self, settings: T) -> T:
         """Return a copy of the active settings for the function of ``update``."""
-        self._last_copy = copied = copy.deepcopy(settings)
+        # An object such as a connection cannot be copied.
+        objects = {id(value): value for _, field, value in excluded_values(settings) if not field.is_excluded}
+        self._last_copy = copied = copy.deepcopy(settings, objects)
         return copied
 
     def document_with(self, path: str, value: object) -> Document:
@@ -106,7 +122,7 @@ class SettingsConverter(Generic[T]):
 
             # The error below says what to pass instead.
             with suppress(TypeError):
-                return Document(dump_model(pydantic.RootModel[Any]({path: value})))
+                return Document(dump_model(pydantic.RootModel[Any]({path: value}), skips_objects=False))
         return Document({path: value})
 
     def refusal_reason(self, error: Exception) -> str:
@@ -126,10 +142,13 @@ class SettingsConverter(Generic[T]):
             merged: the values that the layers had set for those.
 
         """
-        written = Document(settings)
+        written = document_of(settings)
         wanted, former, raw = written.nested(), before.nested(), merged._raw()  # noqa: SLF001 - for this package
         if self.lowest_layer is None:
             return written, wanted
+        for path, _, value in excluded_values(settings):
+            if value_at(former, path) not in (MISSING, None) and value_at(wanted, path) is MISSING is plain(value):
+                raise TypeError(f"{dotted_path(path)}: a configuration cannot hold {type(value).__name__}")
         supplied, unchanged, changed = set(self.lowest_layer.supplied), {}, []
         own_values: Callable[[Any], Values] = functools.cache(unconverted_values)
         for place in (place for place in places(settings, wanted) if not place.has_sections):
@@ -155,8 +174,20 @@ class SettingsConverter(Generic[T]):
             with suppress(Exception):
                 others = (*others, self._from_raw(as_raw(inputs), settings))
             known = [{path: value for path, _, value in excluded_values(other)} for other in others]
-            given = (field for path, field, value in found if all(each.get(path, MISSING) != value for each in known))
-            self._given_excluded.update(given)
+            for path, field, value in found:
+                made = [each.get(path, field.default) for each in known]
+                # An object that the class makes in place of a constant is new each time.
+                is_derived = not field.is_excluded and field.default is not MISSING and made[-1:] != [field.default]
+                if value not in made and not (is_derived and made):
+                    self._given_excluded.add(field)
+
+    def check_objects(self, settings: T, merged: Document, converted: Document) -> None:
+        """Raise ValueError if a source sets a field that holds an object. No change of it could be noticed."""
+        for path, field, value in excluded_values(settings) if self.is_typed else ():
+            given, written = (value_at(each.nested(), path, any_spelling=True) for each in (merged, converted))
+            own = (MISSING, None, value_at(self.inputs.nested(), path), value_at(self._variables, path))
+            if not field.is_excluded and written is MISSING and given not in own:
+                raise ValueError(f"{dotted_path(path)}: a configuration cannot hold {type(value).__name__}")
 
     def overriding_lists(self, document: Document, converted: Document) -> list[str]:
         """Return the paths of the lists that the type has taken from its own sources instead of the document.
@@ -196,7 +227,7 @@ class SettingsConverter(Generic[T]):
         """
         for path, alias in self._shadowed(settings, merged):
             new, *others = (
-                value_at(each.nested(), path, any_spelling=True) for each in (written, before, Document(settings))
+                value_at(each.nested(), path, any_spelling=True) for each in (written, before, document_of(settings))
             )
             if new not in others:
                 raise ValueError(
@@ -231,6 +262,18 @@ class SettingsConverter(Generic[T]):
                 self._logged_stored.add(path)
                 emit(logging.WARNING, suspects[path], dotted_path(path))
 
+    def warn_of_kept_entries(
+        self, path: str, stored_values: Callable[[], Document], active: Document, *, is_set: bool
+    ) -> None:
+        """Log the entries of default maps that stay although ``set`` or ``unset`` has removed them at this path."""
+        maps = (each.path for each in places(self.default_settings, self.defaults.nested()) if each.holds_map())
+        for entry in ((*above, key) for above in maps for key in value_at(self.defaults.nested(), above)):
+            found = Document(replaced({}, {entry: True})).get(path)
+            if isinstance(found, dict) if is_set else found is True:
+                stored, kept = (value_at(each.nested(), entry) for each in (stored_values(), active))
+                if stored is MISSING is not kept:
+                    emit(logging.WARNING, "%s stays, because the default of its map has this entry", dotted_path(entry))
+
     def warn_of_lost_values(self, written: T, reread: T, active: T) -> None:
         """Log the written values that are missing when they are read again, or in the settings that become active."""
         for path, why in [*lost_when_stored(written, reread), *excluded_fields_overridden_by_source(written, active)]:
@@ -260,7 +303,7 @@ class SettingsConverter(Generic[T]):
         with suppress(Exception):
             settings = self.to_settings(self.defaults)
             self.warn_of_lost_values(self.default_settings, settings, settings)
-            once = Document(settings)
+            once = document_of(settings)
             read = Document(dump_model(settings, exclude_unset=True)) if hasattr(settings, "model_dump") else once
             written = {path for path, value in self.defaults.flat().items() if value is not None}
             if hasattr(settings, "model_dump") and (unread := written - read.flat().keys()):
@@ -268,7 +311,7 @@ class SettingsConverter(Generic[T]):
                     f"{min(unread)}: is written but not read: the field is read by another alias, or its section is a "
                     "subclass of the declared type"
                 )
-            twice = Document(self.to_settings(once)).flat()
+            twice = document_of(self.to_settings(once)).flat()
             for path in (path for path, value in once.flat().items() if repr(twice.get(path)) != repr(value)):
                 text = "%s: the type changes this value again each time that it is written and read"
                 emit(logging.WARNING, text, path)

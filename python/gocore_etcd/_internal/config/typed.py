@@ -18,12 +18,13 @@ from contextlib import suppress
 from pathlib import PurePath
 from typing import Any, Final, Literal, Optional, TypeAlias, Union
 
-from gocore_etcd._internal.config.declared import Field, fields
+from gocore_etcd._internal.config.declared import Field, fields, wrapped_type
 from gocore_etcd._internal.config.names import FieldNames, join_dotted_keys, join_path
 from gocore_etcd._internal.config.notation import NOTATIONS, parse_value
 from gocore_etcd._internal.config.pydantic_model import validate_model
 from gocore_etcd._internal.config.raw_value import (
     MISSING,
+    Given,
     RawMap,
     RawScalar,
     Variable,
@@ -90,8 +91,8 @@ class Annotation:
 
     kind: Any
     path: str
-    dataclass_readers: dict[type, Reader] = dataclasses.field(default_factory=dict)
-    """The readers of the dataclasses found so far. A dataclass may contain itself."""
+    named_readers: dict[Any, Reader] = dataclasses.field(default_factory=dict)
+    """The readers of the dataclasses and aliases found so far, which may contain themselves."""
 
     def reader(self) -> Reader:
         """Return the function that converts values to this type.
@@ -100,8 +101,8 @@ class Annotation:
             TypeError: a configuration cannot contain such values.
 
         """
-        if hasattr(self.kind, "__supertype__"):
-            return self.reader_for(self.kind.__supertype__)
+        if (inner := wrapped_type(self.kind)) is not None:
+            return self.named_readers.get(repr(self.kind)) or _wrapped(self, inner)
         make = _READERS.get(self.origin)
         if make is not None:
             return make(self)
@@ -109,7 +110,7 @@ class Annotation:
             if isinstance(self.origin, type) and issubclass(self.origin, base):
                 return make(self)
         if dataclasses.is_dataclass(self.kind):
-            return self.dataclass_readers.get(self.origin) or _dataclass(self)
+            return self.named_readers.get(self.origin) or _dataclass(self)
         if hasattr(self.kind, "model_validate"):
             return lambda value, _: validate_model(self.kind, value, {})
         raise self.unsupported_error()
@@ -126,12 +127,22 @@ class Annotation:
 
     def reader_for(self, kind: Any, name: str = "") -> Reader:
         """Return the reader of a part of this type."""
-        return Annotation(kind, join_path(self.path, name), self.dataclass_readers).reader()
+        return Annotation(kind, join_path(self.path, name), self.named_readers).reader()
 
     def unsupported_error(self) -> TypeError:
         """Create the exception for an unsupported type."""
         name = getattr(self.kind, "__name__", self.kind)
         return TypeError(f"{self.path}: a configuration cannot hold {name}: use a plain type, such as str")
+
+
+def _wrapped(annotation: Annotation, inner: Any) -> Reader:
+    # For an alias that contains itself. By its text, because the arguments of `Annotated` need not have a hash.
+    annotation.named_readers[repr(annotation.kind)] = lambda value, path: reader(value, path)  # noqa: PLW0108
+    try:
+        reader = annotation.reader_for(inner)
+    finally:
+        del annotation.named_readers[repr(annotation.kind)]
+    return reader
 
 
 def _anything(_: Annotation) -> Reader:
@@ -311,7 +322,8 @@ class _DataclassReader:
         for key, entry in entries.items():
             name = key if key in self._readers else self._names.get(normalize_name(key))
             if name is not None and (name == key or name not in entries):
-                given[name] = self._readers[name](entry, join_path(path, key))
+                read = self._readers[name]
+                given[name] = entry.value if isinstance(entry, Given) else read(entry, join_path(path, key))
         for name in self._required:
             if name not in given:
                 raise ValueError(f"{join_path(path, name)}: is missing")
@@ -320,17 +332,32 @@ class _DataclassReader:
 
 def _dataclass(annotation: Annotation) -> Reader:
     kind = annotation.origin
-    reader = annotation.dataclass_readers[kind] = _DataclassReader(kind)
-    try:
-        typing.get_type_hints(kind)
-    except NameError as error:
-        raise TypeError(f"the annotations of {kind.__name__} cannot be read: {error}") from error
+    reader = annotation.named_readers[kind] = _DataclassReader(kind)
     for field in fields(kind):
-        reader.add(field, _field_reader(annotation, field))
+        try:
+            reader.add(field, _field_reader(annotation, field))
+        except TypeError as error:
+            reader.add(field, functools.partial(_refuse, str(error)))
     return reader
 
 
+def _refuse(why: str, _value: Any, _path: str) -> Any:
+    raise ValueError(why)
+
+
+@functools.lru_cache(maxsize=4096)
+def can_read(cls: Any, field: Field) -> bool:
+    """Return whether a configuration can hold the type of a field of a dataclass."""
+    with suppress(TypeError):
+        return bool(_field_reader(Annotation(cls, ""), field))
+    return False
+
+
 def _field_reader(section: Annotation, field: Field) -> Reader:
+    if not field.is_resolved:
+        raise TypeError(
+            f"{join_path(section.path, field.name)}: a configuration cannot hold a type that is not imported"
+        )
     # Many programs write `name: str = None`.
     hint = field.annotation if field.default is not None else Optional[field.annotation]  # noqa: UP045
     return section.reader_for(hint, field.name)
