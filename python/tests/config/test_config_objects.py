@@ -149,3 +149,13 @@ def test_a_warning_names_the_entry_that_a_default_map_keeps(make_manager, caplog
     assert not warns(manager.set, "weights", {"localhost": 2, "db": 3})
     assert not warns(manager.unset, "weights.db")
     assert not warns(manager.unset, "weights")
+
+
+def test_a_default_address_with_a_password_is_not_saved(make_manager, file):
+    @dataclasses.dataclass
+    class Settings:
+        address: str = "shop:hush@db.test:5432/shop"
+        pool: int = 5
+
+    make_manager(Settings).read()
+    assert file.read_text() == "pool: 5\n"

@@ -8,6 +8,7 @@ that differ each time. It also has what a section or a dict keeps of its default
 from __future__ import annotations
 
 import dataclasses
+import re
 import typing
 from collections.abc import Mapping
 from contextlib import suppress
@@ -254,7 +255,10 @@ def _has_secret(path: Path, written: Any) -> bool:
         return any(_has_secret((*path, key), entry) for key, entry in written.items())
     if isinstance(written, list):
         return any(_has_secret(path, item) for item in written)
-    return isinstance(written, str) and bool(written) and any(config_is_secret(str(key), written) for key in path[-2:])
+    if not isinstance(written, str) or not written:
+        return False
+    # Also `user:password@host`, without a scheme.
+    return bool(re.match(r"[^\s:]*:[^\s@]+@", written)) or any(config_is_secret(str(key), written) for key in path[-2:])
 
 
 def _has_derived_field(value: Any) -> bool:

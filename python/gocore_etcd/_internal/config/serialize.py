@@ -73,7 +73,7 @@ def holds_object(owner: Any, field: Field) -> bool:
     # pydantic makes an iterator of these, which writing would use up.
     if Iterable in parts or Generator in parts or not (is_model or _can_read(type(owner), field)):
         return True
-    if not (is_model or Any in parts or object in parts) or _is_plain(value):
+    if _is_plain(value):
         return False
     with suppress(ValueError, TypeError):
         return not is_model or owner.model_dump(include={field.name}, mode="json", warnings=False) is MISSING
@@ -88,8 +88,10 @@ def _can_read(cls: type, field: Field) -> bool:
 
 def _is_plain(value: Any) -> bool:
     """Return whether a document can hold a value, apart from the fields of its sections."""
-    if isinstance(value, (Mapping, *_COLLECTIONS)):
-        return all(map(_is_plain, value.values() if isinstance(value, Mapping) else value))
+    if isinstance(value, Mapping):
+        return all(isinstance(key, str) and _is_plain(entry) for key, entry in value.items())
+    if isinstance(value, _COLLECTIONS):
+        return all(map(_is_plain, value))
     return isinstance(value, str | int | float | None) or has_fields(type(value)) or plain(value) is not MISSING
 
 
@@ -239,7 +241,7 @@ def dump_model(model: Any, *, secrets: bool = True, skips_objects: bool = True, 
         if isinstance(value, list):
             return [convert(item, (*path, index)) for index, item in enumerate(value)]
         # Only the model can write it, as with a ZoneInfo.
-        with suppress(PydanticSerializationError, LookupError):
+        with suppress(PydanticSerializationError, LookupError, TypeError):
             return functools.reduce(_part_of_json, path, as_json())
         raise TypeError(f"{'.'.join(map(str, path))}: a configuration cannot hold {type(value).__name__}")
 
