@@ -9,7 +9,7 @@ import time
 from contextlib import contextmanager, suppress
 from typing import TYPE_CHECKING
 
-from gocore_etcd import Client, DeadlineExceededError, ErrorKind, EtcdError, PermissionDeniedError, UnavailableError
+from gocore_etcd import Client, DeadlineExceededError, ErrorKind, EtcdError, UnavailableError
 from gocore_etcd._internal.cluster import add_members
 from gocore_etcd._internal.shared.call import run_sync
 
@@ -94,12 +94,6 @@ def _classified_by_endpoints(client: Client) -> Iterator[Client]:
         if any("no answer" in failure for failure in failures):
             raise exceptions.ConnectionTimeoutError(str(error)) from error
         raise exceptions.ConnectionFailedError("; ".join(failures)) from error
-
-
-def check_connection(client: Client) -> None:
-    """Make a request, to raise the error of an outage or of a wrong password. The user needs no permission."""
-    with suppress(PermissionDeniedError):
-        client.cluster.revision()
 
 
 class Connection:

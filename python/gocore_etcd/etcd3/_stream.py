@@ -13,7 +13,7 @@ from gocore_etcd import Change, Changes, Connected, Key, KeyValue, Range
 from gocore_etcd._internal.shared.call import run_sync
 
 from . import etcdrpc
-from ._connection import OUTAGE_WARNING_DELAY, Connection, blocking, check_connection, exception_for
+from ._connection import OUTAGE_WARNING_DELAY, Connection, blocking, exception_for
 from .events import Event, new_event
 from .exceptions import ConnectionTimeoutError, RevisionCompactedError, WatchTimedOut
 
@@ -23,9 +23,16 @@ if TYPE_CHECKING:
     from gocore_etcd._internal.shared.call import Call
 
 
+_MAX_REVISIONS = 1000
+"""etcd puts at most this many past revisions into one response."""
+
+
 @dataclass
 class WatchResponse:
-    """The events of one revision, which the header has."""
+    """The events of one revision, which the header has.
+
+    Only the changes from before the start of a watch with a ``start_revision`` come together, as etcd sends them.
+    """
 
     __module__ = "gocore_etcd.etcd3.watch"
 
@@ -52,6 +59,7 @@ class Stream:
     ) -> None:
         self._connection = connection  # which is closed when nothing refers to it
         self._is_connected = True
+        self._started_at = 0
         self.arrived: deque[Item] = deque()
         self.has_ended = self.is_cancelled = False
         left_out = set(map(etcdrpc.WatchCreateRequest.FilterType, filters or ()))
@@ -59,8 +67,9 @@ class Stream:
         try:
             with connection.use_for_watch() as client:
                 if start_revision:
-                    # Such a watch would start without a request, and so without an error in an outage.
-                    check_connection(client)
+                    # This also raises the error of an outage. A missing permission is reported by the watch.
+                    with suppress(gocore_etcd.PermissionDeniedError):
+                        self._started_at = client.kv.list(Range.key(keys.first, count_only=True)).revision
                 self._events = client.kv.watch(  # noqa: SLF001 - a `Watch` cannot wait together with others
                     keys,
                     start_revision=start_revision or 0,
@@ -80,11 +89,15 @@ class Stream:
 
     def read_ahead(self, count: int) -> bool:
         """Fill ``arrived`` with up to ``count`` items, and return whether it has any. Never waits."""
+        past_revisions = 0  # in the last response
         try:
-            while len(self.arrived) < count and not self.has_ended and self._events.fill():
+            while (len(self.arrived) < count or past_revisions) and not self.has_ended and self._events.fill():
                 update = self._events.pop()
                 if isinstance(update, Changes) and update.changes:
-                    events = list(map(_event, update.changes))
+                    is_past, events = update.revision <= self._started_at, list(map(_event, update.changes))
+                    if is_past and past_revisions and isinstance(last := self.arrived.pop(), WatchResponse):
+                        events[:0] = last.events
+                    past_revisions = (past_revisions + 1) % _MAX_REVISIONS if is_past else 0
                     self.arrived.append(WatchResponse(etcdrpc.ResponseHeader(update.revision), events))
                 elif isinstance(update, Connected):
                     self._is_connected = update.connected

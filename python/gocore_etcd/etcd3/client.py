@@ -5,14 +5,15 @@ from __future__ import annotations
 import os
 import re
 from collections.abc import Iterable, Mapping
+from contextlib import suppress
 from dataclasses import replace
 from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, NoReturn, Self, TypeAlias
 
-from gocore_etcd import DEFAULT, Client, TlsConfig
+from gocore_etcd import DEFAULT, Client, PermissionDeniedError, TlsConfig
 
-from ._connection import Connection, also_as_rpc_errors, check_connection
+from ._connection import Connection, also_as_rpc_errors
 from ._keys import Keys, KVMetadata
 from .exceptions import UnsupportedError
 from .leases import Leases
@@ -162,8 +163,9 @@ class MultiEndpointEtcd3Client(Keys, Leases, Watches, Maintenance, _WithoutGrpc)
         self._connection = Connection(partial(connect, lazy=True), has_one_host=len(urls) == 1)
         if user is not None:
             try:
-                with also_as_rpc_errors(), self._connection.use() as client:
-                    check_connection(client)
+                # Any request reports a wrong password.
+                with also_as_rpc_errors(), self._connection.use() as client, suppress(PermissionDeniedError):
+                    client.cluster.revision()
             except BaseException:
                 self.close()
                 raise

@@ -153,6 +153,7 @@ def callbacks():
     for _ in range(3):
         show(next, responses)
     cancel()
+    show(etcd.watch_once_response, "/x", start_revision=calls[0][1])
 
 
 def hosts():
