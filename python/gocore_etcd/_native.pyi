@@ -119,6 +119,7 @@ __all__ = [
     "registration_update",
     "registry_health_check",
     "registry_register",
+    "set_program_name",
     "view_changes",
     "view_wait_synced",
 ]
