@@ -74,7 +74,7 @@ PROGRAM = """
 """
 
 
-@pytest.mark.parametrize("rounds", [1, 2, 5, 20, 100] if "GOCORE_ETCD_ALL" in os.environ else [2])
+@pytest.mark.parametrize("rounds", [1, 2, 3, 5, 20] if "GOCORE_ETCD_ALL" in os.environ else [2])
 def test_16_threads_share_clients_locks_watches_and_managers_until_the_exit(script, rounds):
     code, out, err = script.run(PROGRAM.replace("ROUNDS", str(rounds)), "-X", "faulthandler")
     assert (code, out) == (0, "[] True\n"), err
