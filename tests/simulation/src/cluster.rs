@@ -118,6 +118,8 @@ struct MemberState {
     isolated_since: Option<Instant>,
     /// How long it takes to apply what was committed.
     lag: Duration,
+    /// Until when it confirms no new watch, as if the confirmation waited behind the events of others.
+    creations_late_until: Option<Instant>,
     tokens: Tokens,
 }
 

@@ -21,6 +21,7 @@ mod lossless;
 mod member;
 mod pages;
 mod progress;
+mod quiet;
 mod restore;
 mod services;
 mod shared;
@@ -55,6 +56,7 @@ pub const ALL: &[Scenario] = &[
     Scenario { name: "gets", run: |options, settings| run(options, settings, gets::run) },
     Scenario { name: "watch", run: |options, settings| run(options, settings, watch::run) },
     Scenario { name: "lossless", run: |options, settings| run(options, settings, lossless::run) },
+    Scenario { name: "quiet", run: |options, settings| run(options, settings, quiet::run) },
     Scenario { name: "election", run: |options, settings| run(options, settings, election::run) },
     Scenario { name: "services", run: |options, settings| run(options, settings, services::run) },
     Scenario {

@@ -87,6 +87,12 @@ impl WatchCheck {
         self.seen
     }
 
+    /// Whether a change that the watch has yet to report was compacted at `compacted`, or may have been: without
+    /// changes of its keys, the watch learns of a revision only if it is connected.
+    pub fn may_have_lost_changes(&self, compacted: i64) -> bool {
+        compacted > self.seen + 1
+    }
+
     /// Checks what the watch reports.
     pub fn update(&mut self, update: WatchUpdate) {
         match update {

@@ -63,6 +63,19 @@ impl Cluster {
         locked(&self.0.members[member].state).lag = lag;
     }
 
+    /// Makes a member confirm no new watch for a while.
+    pub(crate) fn delay_watch_creations(&self, member: usize, duration: Duration) {
+        trace!("member {member} confirms no watch for {duration:.1?}");
+        locked(&self.0.members[member].state).creations_late_until = Some(Instant::now() + duration);
+    }
+
+    /// The earliest time at which a member confirms a new watch.
+    pub(crate) fn next_watch_creation(&self, member: usize) -> Instant {
+        locked(&self.0.members[member].state)
+            .creations_late_until
+            .map_or_else(Instant::now, |at| at.max(Instant::now()))
+    }
+
     /// Makes each write take longer, for a while.
     pub(crate) fn slow_writes(&self, write: Duration, duration: Duration) {
         trace!("each write takes {write:.1?} for {duration:.1?}");
@@ -140,6 +153,11 @@ impl Cluster {
         let revision = applied.min().unwrap_or(0);
         // Gives watches time to receive the changes up to this revision.
         sleep(Duration::from_millis(2)).await;
+        self.compact_at(revision);
+    }
+
+    /// Forgets the history before `revision`.
+    pub(crate) fn compact_at(&self, revision: i64) {
         // The compaction is refused if nothing has changed since the last one.
         if self.commit(|store, _| store.compact(revision)).1.is_ok() {
             trace!("etcd is compacted at revision {revision}");

@@ -409,8 +409,8 @@ pub const ALL: &[Mutation] = &[
         name: "silent-watch-stream-kept",
         scenario: "status",
         file: "watch/stream.rs",
-        old: ".is_receiving()",
-        new: ".is_receiving() || MUTATED",
+        old: "|| responses.is_receiving()",
+        new: "|| responses.is_receiving() || MUTATED",
     },
     Mutation {
         name: "slow-write-repeated",

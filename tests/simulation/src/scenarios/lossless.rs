@@ -1,20 +1,14 @@
 //! Lossless watches with slow consumers. They report every change, and end only if etcd has compacted the next ones.
 
-use std::time::Duration;
-
 use gocore_etcd_core::{ErrorKind, Range, WatchOptions, WatchUpdate};
 use tokio::time::{Instant, sleep, timeout_at};
 
-use super::watch::{PREFIX, with_watchers};
+use super::watch::{CATCH_UP_TIME, PREFIX, reconnect, with_watchers};
 use crate::checks::history::{History, WatchCheck};
 use crate::world::{World, report_violation};
 use crate::{random, trace};
 
-/// How long before the end consumers stop taking breaks, so that they can read everything.
-const CATCH_UP_TIME: Duration = Duration::from_secs(50);
-
 pub(super) async fn run(world: World) {
-    world.cluster.lag(random::number(0..world.cluster.member_count()), random::millis(1..500));
     with_watchers(world, consume).await;
 }
 
@@ -34,8 +28,8 @@ async fn consume(world: World, process: String, name: String, history: History, 
             }
             Ok(update) => watch_check.update(update),
             Err(error) if error.kind() == ErrorKind::Compacted => {
-                let possible = watch_check.reported_revision() + 1..=world.cluster.compacted_revision();
-                if !error.compact_revision().is_some_and(|revision| possible.contains(&revision)) {
+                let is_cause = |at| at <= world.cluster.compacted_revision() && watch_check.may_have_lost_changes(at);
+                if !error.compact_revision().is_some_and(is_cause) {
                     report_violation(format!("{name} has ended although etcd has its next changes: {error}"));
                 }
                 (watch, may_be_snapshot) = (start().expect("the client is open"), true);
@@ -45,10 +39,7 @@ async fn consume(world: World, process: String, name: String, history: History, 
         match random::number(0..10) {
             _ if Instant::now() + CATCH_UP_TIME > end => {}
             0 => sleep(random::millis(1..15_000)).await,
-            // The watch may resume at a member that does not have this update yet.
-            1 | 2 => {
-                (0..world.cluster.member_count()).for_each(|member| world.cluster.reset_connections(&process, member))
-            }
+            1 | 2 => reconnect(&world, &process),
             _ => {}
         }
     }

@@ -1,18 +1,21 @@
-//! Watches of keys that change while watches are interrupted.
+//! Watches of keys that change while watches are interrupted. Only a compaction causes a snapshot after the first: the
+//! store is never restored to an earlier state, and too few changes wait for a consumer to count as slow.
 
 use std::time::Duration;
 
-use gocore_etcd_core::Range;
+use gocore_etcd_core::{Range, WatchUpdate};
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, sleep_until};
 
 use crate::checks::history::{History, WatchCheck};
 use crate::checks::leftovers;
 use crate::checks::staleness::{MAX_UNNOTICED_DELAY, Staleness};
-use crate::world::World;
+use crate::world::{World, report_violation};
 use crate::{faults, random, trace};
 
 pub(super) const PREFIX: &str = "watched/";
+/// How long before the end consumers stop causing delays, so that they can read everything.
+pub(super) const CATCH_UP_TIME: Duration = Duration::from_secs(50);
 
 pub(super) async fn run(world: World) {
     with_watchers(world, observe).await;
@@ -23,6 +26,7 @@ pub(super) async fn with_watchers<F: Future<Output = ()> + Send + 'static>(
     world: World,
     observe: fn(World, String, String, History, Instant) -> F,
 ) {
+    world.cluster.lag(random::number(0..world.cluster.member_count()), random::millis(1..500));
     let history = History::new(&world);
     let clients: Vec<_> = (0..random::number(1..4)).map(|number| format!("client{number}")).collect();
     let fault_duration = random::millis(5_000..60_000);
@@ -51,8 +55,13 @@ pub(super) async fn with_watchers<F: Future<Output = ()> + Send + 'static>(
     leftovers::assert_none_after_ttl(&world).await;
 }
 
-async fn observe(world: World, client: String, name: String, history: History, end: Instant) {
-    let client = world.client(&client).await;
+/// The watches of `process` may resume at a member that does not have their last update yet.
+pub(super) fn reconnect(world: &World, process: &str) {
+    (0..world.cluster.member_count()).for_each(|member| world.cluster.reset_connections(process, member));
+}
+
+async fn observe(world: World, process: String, name: String, history: History, end: Instant) {
+    let client = world.client(&process).await;
     sleep(random::millis(1..5000)).await;
     let mut watch = client.kv().watch(Range::prefix(PREFIX)).expect("the client is open");
     let mut watch_check = WatchCheck::new(&name, PREFIX, &history);
@@ -61,6 +70,12 @@ async fn observe(world: World, client: String, name: String, history: History, e
         tokio::select! {
             biased;
             update = watch.next() => match update {
+                Ok(WatchUpdate::Snapshot { .. })
+                    if watch_check.reported_revision() > 0
+                        && !watch_check.may_have_lost_changes(world.cluster.compacted_revision()) =>
+                {
+                    return report_violation(format!("{name} got a snapshot although etcd has its next changes"));
+                }
                 Ok(update) => watch_check.update(update),
                 Err(error) => trace!("{name}: {error}"),
             },
@@ -72,6 +87,8 @@ async fn observe(world: World, client: String, name: String, history: History, e
         }
         if random::happens(0.1) {
             sleep(random::millis(1..5000)).await;
+        } else if random::happens(0.1) && Instant::now() + CATCH_UP_TIME < end {
+            reconnect(&world, &process);
         }
     }
     watch_check.assert_all_reported();

@@ -117,7 +117,7 @@ pub(super) async fn serve(
                         start_revision: create.start_revision,
                         seen,
                         quiet_since: now,
-                        send_created_at: Some(Instant::now() + delay),
+                        send_created_at: Some(member.cluster.next_watch_creation(member.index) + delay),
                     };
                     watches.insert(id, watch);
                 }
