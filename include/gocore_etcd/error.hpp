@@ -73,7 +73,8 @@ constexpr int64_t capped(Milliseconds given, Milliseconds limit = year) noexcept
 } // namespace detail
 
 /// Milliseconds that every std::chrono::duration converts to. A fraction of a millisecond is rounded, but never to
-/// zero. What does not fit is the longest duration.
+/// zero. What does not fit is the longest duration. std::format and fmt format it as std::chrono::milliseconds. Before
+/// fmt 10, include fmt first, unless the build defines FMT_HEADER_ONLY, FMT_SHARED or SPDLOG_FMT_EXTERNAL.
 template <typename Count> class BasicDuration : public std::chrono::duration<Count, std::milli> {
     using Base = std::chrono::duration<Count, std::milli>;
 
@@ -84,6 +85,10 @@ public:
     constexpr BasicDuration(std::chrono::duration<Rep, Period> given) noexcept : Base(detail::to_ticks<Base>(given))
     {
     }
+
+private:
+    // For fmt 10 and later.
+    friend constexpr Base format_as(BasicDuration duration) noexcept { return duration; }
 };
 
 /// A TTL, an interval, or a timeout in the settings. Zero selects the default. An interval or a timeout that is too
@@ -319,6 +324,26 @@ template <typename Call> auto or_throw(Call &&call)
 } // namespace detail
 
 GOCORE_ETCD_END
+
+#if defined(__cpp_lib_format) || (__cplusplus >= 202002L && defined(_LIBCPP_VERSION) && _LIBCPP_VERSION >= 170000)
+#include <format>
+template <typename Count, typename Char>
+struct std::formatter<gocore::etcd::BasicDuration<Count>, Char>
+    : std::formatter<std::chrono::duration<Count, std::milli>, Char> {};
+#endif
+
+// Before version 10, fmt needs a specialization, and so its header. That is included only if the build says that it
+// uses fmt, and not the copy that comes with spdlog.
+#if !defined(FMT_VERSION) && __has_include(<fmt/core.h>) && !__has_include(<fmt/base.h>) &&                            \
+    (defined(SPDLOG_FMT_EXTERNAL) ||                                                                                   \
+     ((defined(FMT_HEADER_ONLY) || defined(FMT_SHARED)) && !__has_include(<spdlog/fmt/bundled/core.h>)))
+#include <fmt/core.h>
+#endif
+#if defined(FMT_VERSION) && FMT_VERSION < 100000
+template <typename Count, typename Char>
+struct fmt::formatter<gocore::etcd::BasicDuration<Count>, Char>
+    : fmt::formatter<std::chrono::duration<Count, std::milli>, Char> {};
+#endif
 
 #endif // C++17
 

@@ -6,6 +6,7 @@ mod classes;
 mod docs;
 mod examples;
 mod fixtures;
+mod formats;
 mod header;
 mod install;
 mod misuse;
