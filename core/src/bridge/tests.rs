@@ -54,8 +54,9 @@ fn an_operation_completes_exactly_once_however_it_ends() {
 #[test]
 fn a_campaign_that_times_out_reports_that_etcd_is_unreachable() {
     let runtime = runtime();
-    // Nothing listens on this port.
-    let config = ClientConfig::new(["127.0.0.1:1"]).lazy(true);
+    let (port, _reserved) = gocore_etcd_tests::free_port();
+    let endpoint = format!("127.0.0.1:{port}");
+    let config = ClientConfig::new([&endpoint]).lazy(true);
     let run = |timeout, work: Pin<Box<dyn Future<Output = Result<(), Error>> + Send>>| {
         Operation::run(&runtime, "test", timeout, CancelToken::new(), work)
     };
@@ -69,7 +70,7 @@ fn a_campaign_that_times_out_reports_that_etcd_is_unreachable() {
     let campaign = async move { client.campaign("e", "a", Duration::from_secs(9)).await.map(drop) };
     let error = run(Timeout::After(Duration::from_secs(2)), Box::pin(campaign)).expect_err("there is no server");
     assert_eq!(error.kind(), ErrorKind::DeadlineExceeded);
-    assert!(error.to_string().contains("cannot be reached") && error.to_string().contains("127.0.0.1:1"), "{error}");
+    assert!(error.to_string().contains("cannot be reached") && error.to_string().contains(&endpoint), "{error}");
 }
 
 #[test]

@@ -41,7 +41,8 @@ async fn a_client_that_knows_one_member_uses_the_others_only_with_synchronizatio
 
 #[tokio::test]
 async fn an_unreachable_advertised_address_does_not_replace_a_working_one() {
-    let unreachable = "--advertise-client-urls=http://127.0.0.1:1";
+    let (port, _reserved) = gocore_etcd_tests::free_port();
+    let unreachable = format!("--advertise-client-urls=http://127.0.0.1:{port}");
     let server = Server::start(ServerOptions::new().flag(unreachable)).await;
     let config = ClientConfig::new([server.endpoint()]).auto_sync_interval(Some(INTERVAL));
     let client = connect_with(config).await;

@@ -65,9 +65,11 @@ fn the_demo_runs_all_parts_and_every_promise_holds() {
 
 #[test]
 fn an_unreachable_cluster_is_reported_without_waiting() {
-    let output = demo(&["--endpoints", "127.0.0.1:1"]).output().expect("the demo runs");
+    let (port, _reserved) = gocore_etcd_tests::free_port();
+    let endpoint = format!("127.0.0.1:{port}");
+    let output = demo(&["--endpoints", &endpoint]).output().expect("the demo runs");
     assert!(!output.status.success());
-    assert!(streams(&output).1.contains("127.0.0.1:1"), "{output:?}");
+    assert!(streams(&output).1.contains(&endpoint), "{output:?}");
 }
 
 /// In each run, the test writes a stray key below the demo's prefix. A complete run reports a broken promise in every
