@@ -32,7 +32,7 @@ theme:
     - media: "(prefers-color-scheme: dark)"
       scheme: slate
       toggle: { icon: material/weather-sunny, name: Light colours }
-  features: [content.code.copy, navigation.indexes, navigation.prune, navigation.tabs, navigation.sections, search.highlight, toc.follow]
+  features: [content.code.copy, content.tabs.link, navigation.indexes, navigation.prune, navigation.tabs, navigation.sections, search.highlight, toc.follow]
 extra_css: [assets/site.css]
 
 markdown_extensions:
@@ -42,6 +42,7 @@ markdown_extensions:
   - tables
   - toc: { permalink: true, toc_depth: 3 }
   - pymdownx.highlight
+  - pymdownx.tabbed: { alternate_style: true }
   - pymdownx.superfences:
       custom_fences:
         - name: mermaid

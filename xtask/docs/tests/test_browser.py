@@ -38,6 +38,13 @@ def test_a_search_finds_the_guide_and_the_reference(page, query, guide):
     expect(page.locator("article mark").first).to_contain_text(query, ignore_case=True)
 
 
+def test_the_chosen_language_is_remembered_on_other_pages(page):
+    page.goto((SITE / "locks.html").as_uri())
+    page.locator(".tabbed-labels").get_by_text("C++", exact=True).click()
+    page.goto((SITE / "keys.html").as_uri())
+    expect(page.get_by_text("gocore::etcd::Subscription")).to_be_visible()
+
+
 def test_every_diagram_is_drawn(page):
     counts = {path: path.read_text().count('<pre class="mermaid">') for path in SITE.glob("*.html")}
     assert any(counts.values())

@@ -130,3 +130,10 @@ def test_a_missing_file_or_anchor_is_a_broken_link(write, tmp_path):
 def test_headings_have_the_anchors_of_github_and_code_stays():
     page = "## C\n## C++\n```python no_run\n# A comment\n```\nText:\n- a\n"
     assert github.convert(page) == "## C {#c}\n## C++ {#c-1}\n```python\n# A comment\n```\nText:\n\n- a\n"
+
+
+def test_sections_for_several_languages_become_tabs_and_keep_their_anchors():
+    page = "### Rust\n\na\n\n### TLS in C\n\n```c\n#include <b>\n```\n\n## Next\n\n### C\n\nalone\n"
+    anchors = '<span id="rust"></span><span id="tls-in-c"></span>\n\n'
+    tabs = '=== "Rust"\n\n    a\n\n=== "C"\n\n    ```c\n    #include <b>\n    ```\n\n'
+    assert github.convert(page) == f"{anchors}{tabs}## Next {{#next}}\n\n### C {{#c}}\n\nalone\n"
