@@ -1896,7 +1896,7 @@ gocore_etcd_status gocore_etcd_kv_watch(gocore_etcd_client *client,
 #define GOCORE_ETCD_UPDATE_CONNECTED 3
 
 /* etcd denies access to the range (PERMISSION_DENIED, UNAUTHENTICATED and similar errors). The watch tries again, and
- * a snapshot follows once it succeeds. Or, with the status COMPACTED, a lossless watch has ended.
+ * then continues where it was. Or, with the status COMPACTED, a lossless watch has ended.
  */
 #define GOCORE_ETCD_UPDATE_PROBLEM 4
 

@@ -17,7 +17,7 @@ enum class UpdateKind : int32_t {
     changes = GOCORE_ETCD_UPDATE_CHANGES,
     /// The watch was connected or disconnected. While it is disconnected, changes are delayed, but none is lost.
     connected = GOCORE_ETCD_UPDATE_CONNECTED,
-    /// etcd denies access to the range. The watch tries again, and a snapshot follows once it succeeds.
+    /// etcd denies access to the range. The watch tries again, and then continues where it was.
     problem = GOCORE_ETCD_UPDATE_PROBLEM,
 };
 

@@ -301,7 +301,7 @@ class Kv(KvBase):
         kept. If that is still too much, a new snapshot replaces the changes.
 
         If etcd denies access (PermissionDeniedError and similar errors), the iterator raises that once, and the watch
-        keeps trying. Continue to iterate; a snapshot follows once access is allowed.
+        keeps trying. Continue to iterate; the watch continues where it was once access is allowed.
 
         """
         flags = (prev_kv, no_put, no_delete, lossless)

@@ -91,7 +91,7 @@ impl WatchOptions {
     }
 
     /// Starts with the changes of this revision instead of a snapshot. If the store has not reached the revision yet,
-    /// the watch waits for it. 0, the default, starts with a snapshot.
+    /// the watch logs a warning and waits for it; a revision from before a restore is no longer valid. 0, the default, starts with a snapshot.
     ///
     /// A snapshot still comes first if the changes since then are not available, because etcd has compacted them. So no
     /// change is missed silently. The compacted revision itself is available; only etcd before 3.4.36 and 3.5.18 drops a
@@ -137,8 +137,7 @@ impl WatchOptions {
     /// history for longer than the longest outage or break of the consumer.
     ///
     /// A watch whose keys do not change learns the store's revision within about 6 s. etcd confirms it only every 10 to
-    /// 20 minutes before 3.4.31 and 3.5.13, through its gRPC proxy, and while another watch of the client waits for a
-    /// start revision in the future. Then add that time to the history, or such a watch can end although it has missed
+    /// 20 minutes before 3.4.31 and 3.5.13, and through its gRPC proxy. Then add that time to the history, or such a watch can end although it has missed
     /// nothing. The version that counts is that of the member that the client asked when it connected.
     pub fn lossless(mut self, lossless: bool) -> Self {
         self.lossless = lossless;

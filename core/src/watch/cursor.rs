@@ -63,6 +63,9 @@ pub(super) enum Step {
     Gone(ResyncCause),
     /// The start revision is compacted, but no change that is still to come. Create the watch again.
     StartLater,
+    /// The store has not reached the user's start revision. Create the watch again, at the store's revision: etcd reports
+    /// no progress for a stream with a watch that starts in the future.
+    StartInFuture,
     /// The member lacks something that was seen. It lags, or the store was restored: [`Cursor::confirm`] tells.
     MemberBehind,
     /// The server ended this watch for another reason: resume it.
@@ -80,6 +83,8 @@ pub(super) struct Cursor {
     starts_early: bool,
     /// Whether the user chose `next` and nothing has arrived since. The store may not have reached that revision yet.
     may_be_in_future: bool,
+    /// The store's revision, while the server's watch starts there because `next` is in the future.
+    waits_from: Option<i64>,
     /// For a watch that starts at the current revision, until it has started: the revision up to which the consumer
     /// knows the state.
     known_before_start: Option<i64>,
@@ -114,6 +119,7 @@ impl Cursor {
             quiet_from: revision.max(1),
             starts_early: false,
             may_be_in_future: false,
+            waits_from: None,
             known_before_start: None,
             may_lag: true,
             cluster: 0,
@@ -150,7 +156,7 @@ impl Cursor {
     /// compacted later, whose delete old servers drop.
     pub(super) fn start_revision(&self) -> Option<i64> {
         let start = (self.quiet_from - i64::from(self.starts_early)).max(1);
-        self.known_before_start.is_none().then_some(start)
+        self.known_before_start.is_none().then_some(self.waits_from.unwrap_or(start))
     }
 
     /// Records that the start revision was read so long ago that every member has reached it, unless the store was
@@ -199,7 +205,8 @@ impl Cursor {
             // This cannot be about our start, and the same creation could get the same answer at once.
             Some(start) if first <= start => Step::CanceledByServer,
             Some(_) if loses_nothing => {
-                (self.quiet_from, self.starts_early, self.last_put) = (first, false, None);
+                self.waits_from = (first < self.quiet_from).then_some(first);
+                (self.quiet_from, self.starts_early, self.last_put) = (first.max(self.quiet_from), false, None);
                 Step::StartLater
             }
             _ => Step::Gone(ResyncCause::Compacted),
@@ -210,7 +217,7 @@ impl Cursor {
     fn move_to(&mut self, revision: i64, last_put: Option<u64>) {
         self.next = revision.saturating_add(1);
         (self.quiet_from, self.starts_early, self.last_put) = (self.next, true, last_put);
-        self.may_be_in_future = false;
+        (self.may_be_in_future, self.waits_from) = (false, None);
     }
 
     pub(super) fn step(&mut self, message: Message, server: ServerFeatures) -> Step {
@@ -237,6 +244,10 @@ impl Cursor {
         self.term = self.term.max(message.term);
         if message.created {
             let Some(known) = self.known_before_start.take() else {
+                if self.may_be_in_future && self.waits_from.is_none() {
+                    self.waits_from = Some(message.revision.max(1));
+                    return Step::StartInFuture;
+                }
                 // If the store has reached the start, that may be the compacted revision itself.
                 self.starts_early |= message.revision < self.quiet_from;
                 return Step::Deliver(Vec::new());

@@ -20,6 +20,7 @@ use tokio::sync::mpsc;
 
 use self::heartbeat::{Action, CheckKind, Heartbeat, PROBE_TIMEOUT, Server};
 use self::requests::{Request, Requests};
+use self::restore_check::RestoreCheck;
 pub(super) use self::watch_ids::FIRST_ID;
 use self::watch_ids::WatchIds;
 use super::cursor::Message;
@@ -32,6 +33,7 @@ use crate::wire::{WatchRequest, WatchResponse};
 
 mod heartbeat;
 mod requests;
+mod restore_check;
 mod watch_ids;
 
 /// How long the creation of a watch, or a new token, may take before the next attempt.
@@ -176,6 +178,9 @@ impl Task {
         *heartbeat = Heartbeat::new(SuspendAwareInstant::now());
         let mut tick = pin!(sleep_until(heartbeat.due()));
         let mut progress_answers = 0;
+        let restore_check = RestoreCheck::default();
+        let mut is_restored =
+            pin!(restore_check.is_restored(self.watches.values().next().map(Subscription::first_key)));
 
         loop {
             let (overdue, next_restart) = (self.next_creation_deadline(&mut requests), requests.next_restart());
@@ -204,6 +209,7 @@ impl Task {
                     if heartbeat.record_response(revision, response.created && response.canceled, now) {
                         continue;
                     }
+                    restore_check.record(&response);
                     if response.is_stream_progress() {
                         progress_answers += 1;
                         self.handle_stream_progress(&response.into(), progress_answers, &mut requests);
@@ -220,6 +226,13 @@ impl Task {
                 },
                 () = &mut should_move => {
                     return Err(failed("the lease renewals have moved to another member; the watches follow"));
+                }
+                was_restored = &mut is_restored, if ids.server_assigns_ids() => {
+                    if was_restored {
+                        return Err(failed("the store behind etcd's gRPC proxy was restored"));
+                    }
+                    let watch = self.watches.values().find(|watch| watch.has_server_watch());
+                    is_restored.set(restore_check.is_restored(watch.map(Subscription::first_key)));
                 }
                 () = next_restart.wait_until_passed() => {
                     requests.take_restart().and_then(|id| self.watches.remove(&id)).iter().for_each(Subscription::fail);

@@ -8,6 +8,8 @@ use super::cursor::{Cursor, Message, Step};
 use super::fragments::{Fragments, LARGE_CHANGE_BYTES};
 use super::recovery::{self, Interruption};
 use super::{Delivery, ResyncCause, Watches, grpc_proxy};
+use crate::error::printable;
+use crate::kv_client::{KvClient, Range};
 use crate::tasks::PendingRead;
 use crate::time::SuspendAwareInstant;
 use crate::wire::{WatchRequest, WatchResponse};
@@ -88,7 +90,12 @@ impl Subscription {
         self.creation.answered_at.is_some() || self.creation.is_refused
     }
 
-    fn has_server_watch(&self) -> bool {
+    /// The first key of its range, which the user may read, and the client with which to read it.
+    pub(super) fn first_key(&self) -> (KvClient, Range) {
+        (self.watches.0.kv_client.clone(), Range::key(self.buffer.target.key.as_slice()))
+    }
+
+    pub(super) fn has_server_watch(&self) -> bool {
         self.creation.answered_at.is_some()
     }
 
@@ -167,6 +174,16 @@ impl Subscription {
                 Progress::Continues
             }
             Step::StartLater => self.recreate(),
+            Step::StartInFuture => {
+                let key = printable(&self.buffer.target.key);
+                tracing::warn!(
+                    key,
+                    store_revision = available_from,
+                    "a watch starts at a revision that etcd has not reached, and skips the changes until then; if the \
+                     revision is from before a restore from a backup, start without it"
+                );
+                self.recreate()
+            }
             Step::MemberBehind => {
                 self.fail();
                 Progress::Ended

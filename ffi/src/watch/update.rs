@@ -19,7 +19,7 @@ pub const GOCORE_ETCD_UPDATE_CHANGES: i32 = 2;
 /// The watch was connected or disconnected. While it is disconnected, changes are delayed, but none is lost.
 pub const GOCORE_ETCD_UPDATE_CONNECTED: i32 = 3;
 /// etcd denies access to the range (PERMISSION_DENIED, UNAUTHENTICATED and similar errors). The watch tries again, and
-/// a snapshot follows once it succeeds. Or, with the status COMPACTED, a lossless watch has ended.
+/// then continues where it was. Or, with the status COMPACTED, a lossless watch has ended.
 pub const GOCORE_ETCD_UPDATE_PROBLEM: i32 = 4;
 
 /// The key was put. If the version of its entry is 1, it was created.

@@ -145,3 +145,27 @@ async fn a_user_can_watch_the_whole_range_of_its_permission() {
     let update = next(&mut watch).await;
     assert!(matches!(update, WatchUpdate::Changes { .. }), "{update:?}");
 }
+
+/// The proxy keeps the stream open, and waits for the restored store to reach the old revision.
+#[tokio::test]
+async fn a_restore_behind_the_proxy_causes_a_snapshot() {
+    let mut server = Server::plain().await;
+    let backup = server.back_up();
+    server.restart().await;
+    let grpc_proxy = GrpcProxy::start(&server).await;
+    let client = client([grpc_proxy.endpoint()]).await;
+    let (mut watch, mut replica) = (client.kv().watch(Range::prefix("/w/")).expect("watch"), Replica::default());
+    replica.update(next(&mut watch).await);
+    write(&client, 0..=10).await;
+    replica.apply_until_key_exists(&mut watch, "/w/0010").await;
+    server.restore(backup);
+    server.restart().await;
+    let update = timeout(3 * WAIT_TIMEOUT, async {
+        loop {
+            if let WatchUpdate::Snapshot { kvs, .. } = watch.next().await.expect("open") {
+                return kvs;
+            }
+        }
+    });
+    assert_eq!(update.await.expect("in time"), []);
+}

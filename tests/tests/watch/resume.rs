@@ -97,7 +97,7 @@ async fn a_creation_that_waits_behind_the_changes_of_another_watch_is_not_given_
 }
 
 #[tokio::test]
-async fn a_quiet_watch_outlasts_a_compaction_also_beside_a_busy_one() {
+async fn a_quiet_watch_outlasts_a_compaction_also_beside_a_busy_one_and_one_that_starts_in_the_future() {
     let server = Server::plain().await;
     if !server.etcd().version.has_watch_fixes() {
         return skip_unsupported("a quiet watch and a compaction", "this etcd lacks fixes of its watches");
@@ -106,6 +106,8 @@ async fn a_quiet_watch_outlasts_a_compaction_also_beside_a_busy_one() {
     let (watching, writing) = (client([proxy.endpoint()]).await, client_of(&server).await);
     let mut quiet = [from_now(&watching, "/quiet", false).await, from_now(&watching, "/quiet", true).await];
     let mut busy = from_now(&watching, "/busy", false).await;
+    let mut waiting = watching.kv().watch_with("/busy", WatchOptions::new().start_revision(1_000_000)).expect("watch");
+    assert_eq!(waiting.next().await.expect("open"), WatchUpdate::Connected(true));
     let mut change = async || {
         let revision = put(&writing, "/busy").await;
         assert_next_changes(&mut busy, &[revision]).await;

@@ -148,11 +148,15 @@ fn a_member_that_lags_at_the_first_creation_does_not_count_as_a_restore() {
 fn a_start_that_the_store_has_yet_to_reach_is_waited_for_also_after_a_lost_connection() {
     let started_at = |revision| Message { cluster: 1, revision, created: true, ..Message::default() };
     let mut cursor = Cursor::at_user_revision(100);
-    for revision in [50, 60, 55] {
+    assert_eq!(cursor.on(started_at(50)), Step::StartInFuture);
+    assert_eq!(cursor.on(events(&[50, 51])), Step::Deliver(vec![]));
+    for revision in [51, 60, 55] {
         assert_eq!(cursor.on(started_at(revision)), Step::Deliver(vec![]));
         assert_eq!(cursor.on(Message { cluster: 1, revision, ..Message::default() }), Step::Deliver(vec![]));
-        assert_eq!(cursor.start_revision(), Some(99));
+        assert_eq!(cursor.start_revision(), Some(50));
     }
+    assert_eq!((cursor.on(compacted_at(70)), cursor.start_revision()), (Step::StartLater, Some(70)));
+    assert_eq!(cursor.on(events(&[70, 99])), Step::Deliver(vec![]));
     assert_eq!(cursor.on(events(&[100])), Step::Deliver(vec![change_at("a", 100)]));
     assert_eq!(cursor.on(started_at(99)), Step::MemberBehind, "behind what was seen");
 }
