@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use gocore_etcd_core::config::engine::{Renewals, Report, ReportWatch, Reports};
 use gocore_etcd_core::{Client, EtcdSource};
+use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, timeout};
 
 use crate::failure::{self, CliResult, Failure};
@@ -78,6 +79,19 @@ impl<'a> LiveReports<'a> {
             Ok(Err(error)) if !error.is_retryable() => Err(error.into()),
             _ => Ok(()),
         }
+    }
+
+    /// Whether one of these leases has missed a renewal, which is due after a third of its TTL. One request each. A lease
+    /// about which etcd says nothing does not count.
+    pub(super) async fn has_missed_renewal(&self, leases: &[i64]) -> bool {
+        let ask = |&id: &i64| {
+            let leases = self.client.leases();
+            async move { timeout(LEASE_TIMEOUT, leases.time_to_live(id, false)).await }
+        };
+        leases.iter().map(ask).collect::<JoinSet<_>>().join_all().await.into_iter().any(|answer| match answer {
+            Ok(Ok(lease)) => lease.is_none_or(|lease| lease.ttl < lease.granted_ttl / 2),
+            _ => false,
+        })
     }
 }
 

@@ -17,6 +17,9 @@ pub(super) struct Verdict {
     /// Whether at least one has applied it, all others have ended in order, and enough of them run.
     pub(super) applied: bool,
     instances: Vec<Instance>,
+    /// Those that have applied it, and have ended in order since. A program may do that because of the change.
+    #[serde(skip)]
+    ended_since: Vec<Instance>,
     /// How many run with it, and how many must.
     #[serde(skip)]
     running: usize,
@@ -45,7 +48,13 @@ impl Verdict {
         };
         let (instances, running) = (rollout.instances().map(instance).collect(), rollout.running().count());
         let applied = rollout.is_applied() && running >= min_instances && rollout.running().all(&is_heard);
-        Self { applied, instances, running, min_instances, is_disconnected }
+        let running_ids: BTreeSet<_> = rollout.running().map(|report| &report.id).collect();
+        let ended_since = rollout
+            .instances()
+            .filter(|(report, outcome)| *outcome == Outcome::Applied && !running_ids.contains(&report.id))
+            .map(|(report, _)| Instance::without_decision(report, "applied, then ended"))
+            .collect();
+        Self { applied, instances, ended_since, running, min_instances, is_disconnected }
     }
 
     /// No success, because too few instances have shown that they run.
@@ -89,6 +98,13 @@ impl Verdict {
             if let Some(more @ 1..) = self.with_state(state).count().checked_sub(MAX_NAMED) {
                 print_message(&format!("{state}: {more} more, which --json lists"));
             }
+        }
+        for instance in self.ended_since.iter().take(MAX_NAMED) {
+            print_message(&instance.to_string());
+        }
+        if !self.ended_since.is_empty() {
+            let (ended, running) = (self.ended_since.len(), self.running);
+            print_message(&format!("warning: {ended} instances have ended after they applied it, and {running} run"));
         }
         let hiding: Vec<_> = self.with_state("applied").filter(|instance| !instance.hidden.is_empty()).collect();
         if let Some(paths) = listed(hiding.iter().flat_map(|instance| &instance.hidden)) {

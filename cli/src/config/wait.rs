@@ -9,7 +9,7 @@ use tokio::time::Instant;
 
 use super::reports::{LiveReports, Progress, RENEWAL_TIMEOUT};
 use super::verdict::Verdict;
-use crate::failure::{CliResult, print_message};
+use crate::failure::{self, CliResult, Failure, print_message};
 
 /// How long the other instances have after a failure, if that is undone. A silent one must not delay the rollback.
 const TIME_AFTER_FAILURE: Duration = Duration::from_secs(2);
@@ -47,15 +47,28 @@ impl<'a> Waiter<'a> {
         Self { snapshots: live.snapshots(), live, goal, at_save: BTreeSet::new() }
     }
 
+    /// Waits until a failure after a save can be blamed on that save.
+    pub(super) async fn wait_before_guarded_save(&mut self, name: &str) -> CliResult<()> {
+        let is_applied = self.wait_for_earlier_change().await?;
+        self.wait_for_earlier_crashes(name).await?;
+        if !is_applied {
+            print_message(&format!(
+                "warning: not all instances run with the last change of {name}, which stays; saving on top of it"
+            ));
+        }
+        Ok(())
+    }
+
     /// Waits until the instances have decided on what is stored, and until that was undone if it has failed. A save on
-    /// top of another change would be blamed for its failure, and would keep it from being undone.
-    pub(super) async fn wait_for_earlier_change(&mut self, name: &str) -> CliResult<()> {
+    /// top of another change would be blamed for its failure, and would keep it from being undone. Returns false if not
+    /// all of them run with it.
+    async fn wait_for_earlier_change(&mut self) -> CliResult<bool> {
         let (started, mut progress) = (Instant::now(), Progress::default());
         let (mut awaited, mut decided_at, mut digest) = (BTreeSet::new(), None, String::new());
         while started.elapsed() < self.goal.timeout {
             let stored = match Reports(self.live.source).target(0).await {
                 // A user who may only write cannot undo anything either.
-                Err(error) if error.kind() == ErrorKind::PermissionDenied => return Ok(()),
+                Err(error) if error.kind() == ErrorKind::PermissionDenied => return Ok(true),
                 stored => stored?.digest,
             };
             if std::mem::replace(&mut digest, stored) != digest {
@@ -70,7 +83,7 @@ impl<'a> Waiter<'a> {
             // What is left of `awaited` without being behind has refused, failed or vanished.
             let has_had_time = behind.is_empty() && decided_at.get_or_insert_with(Instant::now).elapsed() >= UNDO_TIME;
             if awaited.is_empty() {
-                return Ok(());
+                return Ok(true);
             }
             if has_had_time {
                 break;
@@ -81,11 +94,39 @@ impl<'a> Waiter<'a> {
                 self.live.refresh().await?;
             }
         }
-        drop(progress);
-        print_message(&format!(
-            "warning: not all instances run with the last change of {name}, which stays; saving on top of it"
-        ));
-        Ok(())
+        Ok(false)
+    }
+
+    /// If an instance has crashed already, waits until only those report that have shown that they run. Otherwise the
+    /// repair of a fatal value would be blamed for its crashes, and the rollback would restore that value.
+    async fn wait_for_earlier_crashes(&mut self, name: &str) -> CliResult<()> {
+        let leases = |live: &LiveReports<'_>| -> Vec<_> {
+            live.reports.iter().filter(|it| it.announces_end && !it.ended && !it.stopped).map(|it| it.lease).collect()
+        };
+        if !self.live.has_missed_renewal(&leases(&self.live)).await {
+            return Ok(());
+        }
+        print_message("an instance has crashed or is cut off; waiting until its report has expired");
+        let (started, mut renewals) = (Instant::now(), Renewals::default());
+        while started.elapsed() < self.goal.timeout.max(RENEWAL_TIMEOUT) {
+            let current = leases(&self.live);
+            if current.iter().all(|lease| renewals.is_renewed(*lease)) {
+                if !self.live.has_missed_renewal(&current).await {
+                    return Ok(());
+                }
+                renewals = Renewals::default();
+            }
+            self.live.check_renewals(current, &mut renewals).await?;
+            self.live.refresh().await?;
+        }
+        if self.live.is_disconnected() {
+            return Err(Failure::new(failure::UNAVAILABLE, "etcd does not send the reports; nothing was changed"));
+        }
+        let why = format!(
+            "instances keep crashing with the stored {name}, so any change would be rolled back; nothing was changed. \
+             To repair it, save without --rollback-if-refused"
+        );
+        Err(Failure::new(failure::NOT_APPLIED, why))
     }
 
     /// Runs a change, and notes which instances come and go meanwhile: an editor may stay open for hours.

@@ -48,7 +48,8 @@ pub(super) struct WaitFlags {
     ///   silent      it has not answered in time
     ///   superseded  it has skipped this save for a later one
     ///   pending     it had not answered when --rollback-if-refused stopped waiting
-    ///   ended       it has ended in order. That is no failure, unless all have ended (66)
+    ///   ended       it has ended in order. That is no failure, unless all have ended (66). It is also named if it
+    ///               has applied the change first, and then counts as applied
     ///
     /// A crash shows after up to 17 s, so one from just before the save counts too, and each start of a program is
     /// another instance. A program with version 0.4 of the library counts as ended instead of vanished. If this command
@@ -75,7 +76,8 @@ pub(super) struct WaitFlags {
     /// Restore what was stored before if an instance refuses, fails or vanishes, and wait for that too; implies --wait
     ///
     /// Before it saves, it waits for up to --wait-timeout until the instances have decided on what is stored, so that it
-    /// is not blamed for somebody else's change.
+    /// is not blamed for somebody else's change. If an instance has missed a renewal of its lease, it also waits until
+    /// that report has expired. If instances keep crashing, it saves nothing: repair that without this flag.
     ///
     /// The other instances have 2 s after the first failure. Nothing is restored if somebody else has saved since and
     /// does not undo that within 5 s, if nothing has changed, or if instances are only silent or too few. A configuration
@@ -161,7 +163,7 @@ impl Write<'_> {
         // The reports are read first, so that nothing is saved by a user who could not wait for it.
         let mut waiter = Waiter::new(LiveReports::start(self.client, &self.source).await?, goal);
         if goal.is_guarded {
-            waiter.wait_for_earlier_change(&self.name).await?;
+            waiter.wait_before_guarded_save(&self.name).await?;
         }
         let signals = (!handles_signals).then(Signals::listen).transpose()?;
         let saved = waiter.during(change).await?;

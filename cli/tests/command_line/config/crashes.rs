@@ -7,6 +7,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use gocore_etcd_core::config::Manager;
+use gocore_etcd_core::config::engine::Reports;
 use gocore_etcd_core::{Client, ClientConfig};
 use gocore_etcd_tests::agents::{Artifacts, Language, Program, Programs};
 use gocore_etcd_tests::c::built_for_tests;
@@ -125,6 +126,58 @@ async fn an_instance_that_vanishes_is_named_and_fails_the_change() {
         assert_exit(&mut set, 1, "vanished: command_line").await;
         assert_eq!(shell.config(&["get", "app"], 0).await.out, format!("limit: {limit}\n"));
     }
+}
+
+/// Leaves the report of a program that has applied what is stored, and has crashed.
+async fn leave_report(shell: &Shell, id: u32) -> i64 {
+    let stored = Reports(&shell.client.config_source("app").unwrap()).target(0).await.unwrap();
+    let report = json!({"digest": stored.digest, "revision": stored.revision, "state": "applied", "ended": false});
+    let lease = shell.client.leases().grant(Duration::from_secs(15)).await.unwrap();
+    let key = shell.client.key([".gocore-status", "app", &id.to_string()]);
+    shell.client.kv().put_under(key, report.to_string(), lease).await.unwrap();
+    lease
+}
+
+#[tokio::test]
+async fn a_guarded_change_is_not_blamed_for_crashes_before_it() {
+    let scenario = async |keeps_crashing: bool, code, message, stored| {
+        let shell = shell_with_limit_5().await;
+        let _running = instance(&shell.client, &["app"], 100).await;
+        shell.until_reports("app", 1).await;
+        let (lease, leases) = (leave_report(&shell, 0).await, shell.client.leases());
+        let is_late = async || leases.time_to_live(lease, false).await.unwrap().is_none_or(|it| it.ttl.as_secs() < 8);
+        let crashes = async {
+            for id in (1..).take_while(|_| keeps_crashing) {
+                sleep(RESTART_DELAY).await;
+                leave_report(&shell, id).await;
+            }
+            std::future::pending().await
+        };
+        let change = async {
+            eventually(4 * WAIT_TIMEOUT, "a missed renewal", async || is_late().await.then_some(())).await;
+            let set = ["config", "set", "app", "limit", "6", "--rollback-if-refused", "--wait-timeout", "20s"];
+            assert_exit(&mut shell.start(&set), code, message).await;
+        };
+        tokio::select! { () = crashes => {}, () = change => {} }
+        assert_eq!(shell.config(&["get", "app"], 0).await.out, stored);
+    };
+    tokio::join!(scenario(false, 0, "", "limit: 6\n"), scenario(true, 1, "instances keep crashing", "limit: 5\n"));
+}
+
+#[tokio::test]
+async fn an_instance_that_ends_in_order_after_it_has_applied_a_change_is_named() {
+    let shell = shell_with_limit_5().await;
+    let (_staying, ending) =
+        (instance(&shell.client, &["app"], 100).await, instance(&shell.client, &["app"], 100).await);
+    shell.until_reports("app", 2).await;
+    let (screen, terminal) = open_terminal();
+    let mut set =
+        shell.command(&["config", "set", "app", "limit", "6", "--bake", "3s"]).stderr(terminal).spawn().unwrap();
+    shown_until(&screen, "baking in 2 instances").await;
+    drop(ending);
+    let shown = shown_until(&screen, "1 instances have ended after they applied it, and 1 run").await;
+    assert!(shown.contains("applied, then ended: command_line"), "{shown}");
+    assert!(set.wait().await.unwrap().success());
 }
 
 #[tokio::test]
