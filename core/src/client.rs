@@ -137,7 +137,7 @@ impl Client {
     /// ```no_run
     /// # fn example(client: gocore_etcd_core::Client) {
     /// assert_eq!(client.key(["a/", "", "b"]), "/go-core/a/b");
-    /// assert_eq!(client.key(["user".to_owned(), 7.to_string()]), "/go-core/user/7");
+    /// assert_eq!(client.key(&["user".to_owned(), 7.to_string()]), "/go-core/user/7");
     /// # }
     /// ```
     pub fn key<M>(&self, parts: impl KeyParts<M>) -> String {

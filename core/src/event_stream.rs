@@ -16,6 +16,9 @@ use crate::sync::locked;
 /// It ends when the client is closed, without the error Closed, and after the error Compacted of a lossless watch. After
 /// any other error it continues. No item is lost if the future that waits for it is dropped.
 ///
+/// The stream of a [manager's changes](crate::config::ManagerChanges) ends only when the manager is dropped or reset,
+/// because its sources need not have a client.
+///
 /// # Examples
 /// ```no_run
 /// # async fn example(client: gocore_etcd_core::Client) -> gocore_etcd_core::Result<()> {

@@ -1,10 +1,10 @@
 //! The argument of [`Client::key`](crate::Client::key).
 
-/// The parts of a key: any array or iterator of `&str`; or an array of 1 to 12 `String`s, or a vector or slice of them.
+/// The parts of a key: any array or iterator of `&str`, or a reference to an array, vector or slice of `String`s.
 ///
-/// The compiler infers `Marker`. With the bound `AsRef<str>` instead of this trait, it could not infer the type of the
-/// parts in `client.key([])` and `client.key([name.as_ref()])`.
-#[diagnostic::on_unimplemented(note = "the parts must be all `&str` or all `String`: for a `&String`, call `as_str()`")]
+/// The compiler infers `Marker`. `String`s are borrowed so that it can also infer the type of the parts in
+/// `client.key([])`, `client.key(Vec::new())` and `client.key([kind.into()])`.
+#[diagnostic::on_unimplemented(note = "borrow an array or vector of `String`s; for a `&String`, call `as_str()`")]
 pub trait KeyParts<Marker> {
     /// Calls `build` with the parts.
     #[doc(hidden)]
@@ -17,15 +17,20 @@ impl<'a, I: IntoIterator<Item = &'a str>> KeyParts<&'a str> for I {
     }
 }
 
-macro_rules! impl_for_strings {
-    ($($parts:ty),*; $($length:literal)*) => {
-        $(impl KeyParts<String> for $parts {
-            fn build_key(self, build: impl FnOnce(Vec<&str>) -> String) -> String {
-                build(self.iter().map(String::as_str).collect())
-            }
-        })*
-        $(impl_for_strings!([String; $length], &[String; $length];);)*
-    };
+impl KeyParts<String> for &[String] {
+    fn build_key(self, build: impl FnOnce(Vec<&str>) -> String) -> String {
+        build(self.iter().map(String::as_str).collect())
+    }
 }
 
-impl_for_strings!(Vec<String>, &Vec<String>, &[String]; 1 2 3 4 5 6 7 8 9 10 11 12);
+impl KeyParts<String> for &Vec<String> {
+    fn build_key(self, build: impl FnOnce(Vec<&str>) -> String) -> String {
+        self.as_slice().build_key(build)
+    }
+}
+
+impl<const N: usize> KeyParts<String> for &[String; N] {
+    fn build_key(self, build: impl FnOnce(Vec<&str>) -> String) -> String {
+        self.as_slice().build_key(build)
+    }
+}

@@ -102,6 +102,22 @@ async fn streams_return_the_changes_and_end_when_the_client_is_closed() {
 }
 
 #[tokio::test]
+async fn the_stream_of_a_manager_outlives_the_client_and_ends_with_the_manager() {
+    let server = Server::plain().await;
+    let client = client_of(&server).await;
+    let source = client.config_source("app").unwrap();
+    source.save(&Document::from_yaml("colour: green").unwrap()).await.unwrap();
+    let manager = Manager::<serde_json::Value>::without_defaults("app").source(source).load().await.unwrap();
+    manager.start_watch().await.unwrap();
+    let mut stream = manager.changes().into_stream();
+    assert_eq!(next(&mut stream).await.unwrap()["colour"], "green");
+    client.close().await.unwrap();
+    assert!(futures_util::FutureExt::now_or_never(stream.next()).is_none());
+    drop(manager);
+    assert_eq!(next(&mut stream).await, None);
+}
+
+#[tokio::test]
 async fn the_stream_of_a_lossless_watch_ends_after_its_error() {
     let server = Server::plain().await;
     let client = client_of(&server).await;
@@ -117,20 +133,27 @@ async fn the_stream_of_a_lossless_watch_ends_after_its_error() {
 
 #[tokio::test]
 async fn keys_are_built_from_strings_and_the_type_of_other_parts_is_still_inferred() {
+    struct Kind;
+    impl From<Kind> for &str {
+        fn from(_: Kind) -> Self {
+            "user"
+        }
+    }
     let server = Server::plain().await;
     let client = client_of(&server).await;
     let parts = vec!["user".to_owned(), 7.to_string()];
     let keys = [
         client.key(&parts),
         client.key(&parts[..]),
-        client.key(["user".to_owned(), 7.to_string()]),
+        client.key(&["user".to_owned(), 7.to_string()]),
         client.key(["user", &parts[1]]),
         client.key([Cow::from("user/7").as_ref()]),
         client.key(parts.iter().map(|part| part.as_ref())),
         client.key([]) + "/user/7",
-        client.key(parts),
+        client.key(Vec::new()) + "/user/7",
+        client.key([Kind.into()]) + "/7",
     ];
-    assert_eq!(keys, ["/go-core/user/7"; 8]);
+    assert_eq!(keys, ["/go-core/user/7"; 9]);
 }
 
 #[tokio::test]
