@@ -37,7 +37,8 @@ impl<T: DeserializeOwned + Send + Sync + 'static> Manager<T> {
     /// longer first name gets it. The keys of maps are in lower case, unless a lower layer has another spelling.
     ///
     /// # Where serde buffers values
-    /// serde does not show the fields inside `#[serde(flatten)]`, or inside tagged and untagged enums. So there:
+    /// serde does not show the fields inside `#[serde(flatten)]`, `serde_json::Value`, or tagged and untagged enums.
+    /// So there:
     ///
     /// - Only `__` separates the names of a variable: `BILLING_STORE_LOGIN__USER_NAME`.
     /// - A variable is a number or a boolean if it is written as one, unless the type refuses that.
