@@ -401,7 +401,8 @@ impl Task {
             self.warned_of_unanswered_creations &= !response.created;
             match self.watches.get_mut(&id) {
                 Some(watch) => {
-                    if !requests.follow_up(id, watch.handle_response(response, ids.server_assigns_ids())) {
+                    let progress = watch.handle_response(response, ids.server_assigns_ids());
+                    if !requests.follow_up(id, progress) {
                         self.watches.remove(&id);
                     }
                 }
