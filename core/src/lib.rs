@@ -69,6 +69,7 @@ mod concurrency_limit;
 pub mod config;
 mod descriptor;
 pub mod discovery;
+mod duration;
 pub mod election;
 mod error;
 mod event_stream;

@@ -8,7 +8,7 @@ use serde::de::Error;
 use serde::{Deserialize, Deserializer};
 
 use super::{ClientConfig, TlsConfig};
-use crate::config::engine::parse_duration;
+use crate::duration::parse_duration;
 
 #[derive(Deserialize)]
 #[serde(expecting = "the options of a client of etcd")]

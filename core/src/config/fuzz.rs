@@ -1,13 +1,13 @@
 //! The fuzz targets for configurations.
 
 use super::document::Document;
-use super::duration::{format_duration, parse_duration};
 pub(crate) use super::etcd::fuzz_history_copy as history_copy;
 use super::etcd::stored_and_loaded;
 use super::letter_case::Matching;
 use super::path::Path;
 use super::value::Value;
 use super::yaml::edit_document;
+use crate::duration::{format_duration, parse_duration};
 
 /// The text before the first NUL, its document, and the text after the NUL.
 fn split(input: &[u8]) -> Option<(&str, Document, &str)> {

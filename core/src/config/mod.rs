@@ -33,7 +33,6 @@ mod change;
 mod custom;
 mod de;
 mod document;
-mod duration;
 mod edit;
 mod etcd;
 mod file;
@@ -65,7 +64,6 @@ pub use value::{Map, Value};
 #[doc(hidden)]
 pub mod engine {
     pub use super::custom::{CustomSource, CustomSourceOptions, SourceNotifier, SourceRequest};
-    pub use super::duration::{format_duration, parse_duration};
     pub use super::etcd::{
         Editor, NestedKeys, NestedPolicy, PreviousValue, RecordResult, ReportWatch, Reports, Saved, may_be_nested_key,
         version_with_digest,
@@ -81,6 +79,7 @@ pub mod engine {
     pub use super::raw_value::{RawMap, RawValue, Variant};
     pub use super::report::{Outcome, Renewals, Report, ReportState, Reporter, Rollout, Target};
     pub use super::source::PendingLoad;
+    pub use crate::duration::{format_duration, parse_duration};
     pub use crate::secrets::{contains_password, is_secret_name, may_be_secret};
     pub use crate::watch::Staleness;
 }

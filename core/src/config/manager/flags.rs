@@ -6,12 +6,12 @@ use std::fmt::Write;
 
 use super::environment::split_camel_case;
 use super::fields::{Conversion, Field, Kind};
-use crate::config::duration::parse_duration;
 use crate::config::json;
 use crate::config::letter_case::{Matching, resolve};
 use crate::config::path::Path;
 use crate::config::raw_value::RawValue;
 use crate::config::value::Value;
+use crate::duration::parse_duration;
 use crate::error::{Error, Result};
 use crate::secrets::{may_contain_password, may_lead_to_secret};
 
