@@ -96,6 +96,14 @@ def _classified_by_endpoints(client: Client) -> Iterator[Client]:
         raise exceptions.ConnectionFailedError("; ".join(failures)) from error
 
 
+def _must_follow(given: Client, watching: Client) -> bool:
+    """Return whether only another member works. An idle client has not noticed that its host is down; watches have."""
+    own, other = given.status(), watching.status()
+    failed = {(each["address"], each["ip"]) for each in other["endpoints"] if each["state"] != "healthy"}
+    is_down = not own["connected"] or all((each["address"], each["ip"]) in failed for each in own["endpoints"])
+    return is_down and other["connected"]
+
+
 class Connection:
     """Creates the clients of each process that uses it, and closes them when nothing refers to it.
 
@@ -118,7 +126,7 @@ class Connection:
         """
         with blocking():
             client, other = self._client(uses_members=False), self._clients.get((os.getpid(), True))
-            if other and not only_given_hosts and not client.status()["connected"] and other.status()["connected"]:
+            if other and not only_given_hosts and _must_follow(client, other):
                 client = other
             with _classified_by_endpoints(client):
                 yield client

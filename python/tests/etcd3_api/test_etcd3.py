@@ -238,6 +238,21 @@ def test_the_watches_of_one_host_continue_at_another_member_or_warn(etcd_cluster
         etcd_cluster.start(*etcd_cluster.endpoints)
 
 
+def test_the_first_call_of_a_callback_follows_its_watch_to_another_member(etcd_cluster, until):
+    given, other, _ = etcd_cluster.endpoints
+    with connect(given, timeout=3) as old, connect(other, timeout=60) as writer:
+        until(lambda: old.get("/k"))
+        values = queue.Queue()
+        old.add_watch_callback("/k", lambda _: values.put(old.get("/k")[0]))
+        etcd_cluster.stop(given)
+        try:
+            etcd_cluster.leader()
+            writer.put("/k", "v")
+            assert values.get(timeout=20) == b"v"
+        finally:
+            etcd_cluster.start(given)
+
+
 @pytest.mark.skipif("GOCORE_ETCD_ALL" not in os.environ, reason="waits for the default timeout")
 def test_calls_without_a_timeout_fail_without_a_server():
     with reserved_port() as port, etcd3.client(*port.getsockname()) as old, ThreadPoolExecutor() as pool:
