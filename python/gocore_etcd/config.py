@@ -121,7 +121,9 @@ class Manager(ManagerBase[T]):
 
     - Any other field is left to the class, also in a model: one with an object, an ``Iterable``, or a type that is
       imported only for type checkers. It is never stored, and settings in which a source sets it are refused. An object
-      that the defaults were given stays, unless the class makes one there in place of a constant default.
+      that the defaults were given stays, unless the class makes one there in place of a constant default. A write that
+      gives it a new plain value, such as a list, raises TypeError.
+    - Of a union such as ``bool | SSLContext``, sources set the members that a configuration can hold.
     - A field gets the text of an unquoted value such as ``01234`` if its type allows a string and no number.
     - A section is read as its declared type. Further fields of a subclass are lost, with a warning: declare a union. In
       a union of classes with a ``Literal`` field, a layer can choose another class than that of the defaults.

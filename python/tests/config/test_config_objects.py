@@ -105,6 +105,32 @@ def test_an_object_cannot_replace_a_stored_value(make_manager):
         make_manager(Settings).write(Settings(object()))
 
 
+@pytest.mark.parametrize("defaults", [Plain, Model])
+def test_a_write_of_a_value_that_would_not_be_stored_is_refused(make_manager, defaults):
+    def change(settings):
+        settings.hosts = ["b"]
+
+    manager = make_manager(defaults)
+    with pytest.raises(TypeError, match="hosts: would not be stored"):
+        manager.update(change)
+    assert list(manager.read().hosts) == ["a"]
+
+
+def test_a_union_takes_the_members_that_a_configuration_can_hold(make_manager, file):
+    @dataclasses.dataclass
+    class Settings:
+        verify: bool | Keyring = True
+        ring: str | Keyring = dataclasses.field(default_factory=Keyring)
+        rings: str | list[Keyring] = dataclasses.field(default_factory=list)
+
+    manager = make_manager(Settings)
+    assert (manager.read().ring.file, manager.get().rings) == ("ring.json", [])
+    manager.update(lambda settings: setattr(settings, "verify", False))
+    assert file.read_text() == "verify: false\n"
+    assert manager.set("ring", "other").ring == "other"
+    assert make_manager(Settings).read() == Settings(verify=False, ring="other")
+
+
 @pytest.mark.skipif(sys.version_info < (3, 12), reason="the statement `type` is new in Python 3.12")
 def test_an_alias_is_its_type(make_manager, file):
     names = {}

@@ -99,7 +99,8 @@ class SettingsConverter(Generic[T]):
         self.is_complete = layer is None or layer.is_complete
         """Whether the defaults are valid settings."""
         if layer and layer.is_complete:
-            self._note_given_excluded(self.default_settings, self.inputs.nested())
+            given = self._given_values(self.default_settings, self.inputs.nested())
+            self._given_excluded = {field for _, field, _ in given}
             if problem := self._problem_of_defaults():
                 raise invalid(op, "defaults", problem)
 
@@ -165,11 +166,15 @@ class SettingsConverter(Generic[T]):
         inputs = replaced(wanted, unchanged)
         derived = reproduced(lambda raw: self._from_raw(raw, settings), inputs, wanted, changed)
         inputs = replaced(inputs, derived)
-        self._note_given_excluded(settings, inputs, active)
+        given = list(self._given_values(settings, inputs, active))
+        for path, field, value in given:
+            if not field.is_excluded and plain(value) not in (MISSING, None):
+                raise TypeError(f"{dotted_path(path)}: would not be stored: declare a plain type, such as list[str]")
+        self._given_excluded |= {field for _, field, _ in given}
         return Document(replaced(wanted, {path: value_at(former, path) for path in derived})), inputs
 
-    def _note_given_excluded(self, settings: T, inputs: Values, *others: T) -> None:
-        """Record the excluded fields whose values are neither what the class makes nor those of ``others``."""
+    def _given_values(self, settings: T, inputs: Values, *others: T) -> Iterator[tuple[Path, Field, Any]]:
+        """Yield the excluded fields whose values are neither what the class makes nor those of ``others``."""
         if found := list(excluded_values(settings)):
             with suppress(Exception):
                 others = (*others, self._from_raw(as_raw(inputs), settings))
@@ -178,8 +183,8 @@ class SettingsConverter(Generic[T]):
                 made = [each.get(path, field.default) for each in known]
                 # An object that the class makes in place of a constant is new each time.
                 is_derived = not field.is_excluded and field.default is not MISSING and made[-1:] != [field.default]
-                if value not in made and not (is_derived and made):
-                    self._given_excluded.add(field)
+                if value not in made and not (is_derived and made and plain(value) is MISSING):
+                    yield path, field, value
 
     def check_objects(self, settings: T, merged: Document, converted: Document) -> None:
         """Raise ValueError if a source sets a field that holds an object. No change of it could be noticed."""

@@ -222,7 +222,14 @@ def _notation(annotation: Annotation) -> Reader:
 
 
 def _union(annotation: Annotation) -> Reader:
-    readers = [(typing.get_origin(kind) or kind, annotation.reader_for(kind)) for kind in annotation.args]
+    readers, unsupported = [], []
+    for kind in annotation.args:
+        try:
+            readers.append((typing.get_origin(kind) or kind, annotation.reader_for(kind)))
+        except TypeError as error:
+            unsupported.append(str(error))
+    if all(kind is types.NoneType for kind, _ in readers):
+        raise TypeError(unsupported[0])
     is_optional = type(None) in annotation.args
 
     def read(value: Any, path: str) -> Any:
