@@ -9,7 +9,7 @@ use super::health::HealthState;
 use super::http2::target::{ConnectionSettings, Target};
 use super::our_cluster::ClusterEpoch;
 use super::router::Router;
-use super::server_version::ServerFeatures;
+use super::server_features::ServerFeatures;
 use super::token::TokenVersion;
 use crate::client_config::Address;
 use crate::monitoring::{EndpointStatus, Monitor};

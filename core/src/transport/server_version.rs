@@ -6,6 +6,7 @@ use std::time::Duration;
 use super::handle::Transport;
 use super::retry::Call;
 use super::retry_policy::CallKind;
+use super::server_features::ServerFeatures;
 use crate::error::ErrorKind;
 use crate::time::{Backoff, Deadline};
 use crate::wire::StatusRequest;
@@ -13,24 +14,6 @@ use crate::wire::StatusRequest;
 /// The pause between two attempts to read the version.
 const MIN_PAUSE: Duration = Duration::from_secs(1);
 const MAX_PAUSE: Duration = Duration::from_secs(60);
-
-/// What only some versions of etcd do correctly. The default relies on nothing.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(crate) struct ServerFeatures {
-    /// The answer to a progress request never comes before the events that it covers.
-    pub(crate) has_reliable_progress: bool,
-    /// A watch that starts at the compacted revision gets a delete of that revision.
-    pub(crate) keeps_compacted_delete: bool,
-    /// Cancelling a read-only transaction does not make the server panic.
-    pub(crate) survives_cancelled_read_txn: bool,
-}
-
-impl ServerFeatures {
-    pub(crate) const ALL: Self =
-        Self { has_reliable_progress: true, keeps_compacted_delete: true, survives_cancelled_read_txn: true };
-    /// For a server that names no version, which is therefore not one of the releases that panic.
-    const UNKNOWN: Self = Self { has_reliable_progress: false, keeps_compacted_delete: false, ..Self::ALL };
-}
 
 impl Transport {
     /// What the member does correctly that named its version when the client connected. Nothing until it has.
