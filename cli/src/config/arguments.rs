@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use clap::{Args, Subcommand};
 
+use super::secrets::SecretFlags;
 use super::write::{WaitFlags, WriteFlags};
 use crate::settings::parse_duration;
 
@@ -16,18 +17,6 @@ pub(crate) struct Arguments {
     /// Accept a name with a / inside. Its values also belong to the configuration that the part before the / names.
     #[arg(long, global = true)]
     pub(super) allow_nested_name: bool,
-}
-
-/// The option of each command that masks secrets.
-#[derive(Args, Clone, Copy)]
-pub(super) struct SecretFlags {
-    /// Show what may be a secret, instead of <secret>
-    ///
-    /// In a difference, that is each value whose path has a word such as `password`, `token`, `auth` or `key`, and each
-    /// string with @ or =, which may be a URL or a connection string. One that differs is shown as <secret, changed>. In
-    /// the history, it is a message with a password in a URL or connection string, and a name in a map such as `tokens`.
-    #[arg(long)]
-    pub(super) show_secrets: bool,
 }
 
 #[derive(Subcommand)]

@@ -6,8 +6,7 @@ use gocore_etcd_core::config::EtcdSource;
 use gocore_etcd_core::config::engine::{Editor, RecordResult, Saved};
 use serde::Serialize;
 
-use super::arguments::SecretFlags;
-use super::secrets::{masked_action, masked_message};
+use super::secrets::{SecretFlags, masked_action, masked_message};
 use crate::failure::{CliResult, print_message};
 use crate::output::Output;
 

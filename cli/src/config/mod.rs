@@ -22,8 +22,9 @@ use gocore_etcd_core::{Client, ConfigSourceOptions, Document, ErrorKind, EtcdSou
 use serde_json::json;
 
 pub(crate) use self::arguments::Arguments;
-use self::arguments::{Command, SecretFlags};
+use self::arguments::Command;
 use self::reports::DEFAULT_WAIT_TIMEOUT;
+use self::secrets::SecretFlags;
 use self::write::{WaitFlags, Write, WriteFlags};
 use crate::failure::{self, CliResult, Failure, print_message};
 use crate::output::{Output, print_json_text, print_text};

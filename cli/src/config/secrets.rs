@@ -1,10 +1,23 @@
 //! Masks what may be a secret, in output that often ends in the log of a pipeline.
 
+use clap::Args;
 use gocore_etcd_core::Document;
 use gocore_etcd_core::config::Value;
 use gocore_etcd_core::config::engine::{RawValue, contains_password, is_secret_name, may_be_secret};
 
 use super::value;
+
+/// The option of each command that masks secrets.
+#[derive(Args, Clone, Copy)]
+pub(super) struct SecretFlags {
+    /// Show what may be a secret, instead of <secret>
+    ///
+    /// In a difference, that is each value whose path has a word such as `password`, `token`, `auth` or `key`, and each
+    /// string with @ or =, which may be a URL or a connection string. One that differs is shown as <secret, changed>. In
+    /// the history, it is a message with a password in a URL or connection string, and a name in a map such as `tokens`.
+    #[arg(long)]
+    pub(super) show_secrets: bool,
+}
 
 const SAME: &str = "<secret>";
 const CHANGED: &str = "<secret, changed>";
