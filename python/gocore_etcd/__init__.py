@@ -17,9 +17,6 @@ import logging  # noqa: F401 - so that its atexit function runs after this packa
 import sys
 from typing import TYPE_CHECKING
 
-# Not on first use, so that a second interpreter of the process is refused here.
-from ._native import VERSION as __version__  # noqa: N811
-
 if TYPE_CHECKING:
     from . import config as config
     from ._cluster import Member, MemberStatus
@@ -58,6 +55,7 @@ if TYPE_CHECKING:
     from ._job import Job
     from ._leases import LeaseInfo
     from ._loss import LossReason
+    from ._native import VERSION as __version__  # noqa: N811
     from ._native import (
         Changes,
         Connected,
@@ -229,7 +227,9 @@ if not TYPE_CHECKING:  # a type checker would accept every name
     def __getattr__(name: str) -> object:
         from importlib import import_module  # noqa: PLC0415
 
-        if name in __all__:
+        if name == "__version__":
+            found = import_module("._native", __name__).VERSION
+        elif name in __all__:
             module = next((module for module, names in _MODULES.items() if name in names.split()), "_errors")
             found = getattr(import_module(f".{module}", __name__), name)
         else:
@@ -241,6 +241,12 @@ if not TYPE_CHECKING:  # a type checker would accept every name
                 raise AttributeError(f"module {__name__!r} has no attribute {name!r}") from None
         globals()[name] = found
         return found
+
+
+# The native module refuses a second interpreter of the process, which should happen at this import. But pytest imports
+# the package for its plugin in every run, and that must stay cheap.
+if "_pytest" not in sys.modules:
+    __import__(f"{__name__}._native")
 
 
 def __dir__() -> list[str]:
