@@ -103,6 +103,9 @@ struct Record {
     process: Process,
     digest: String,
     revision: i64,
+    /// Absent in the reports of version 0.4, which never announce their end.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    ended: Option<bool>,
     state: String,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     refused: Vec<String>,
@@ -114,9 +117,6 @@ struct Record {
     reason: String,
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     stopped: bool,
-    /// Absent in the reports of version 0.4, which never announce their end.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    ended: Option<bool>,
 }
 
 impl Report {
