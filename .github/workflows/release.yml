@@ -1,4 +1,4 @@
-# Makes a release from a tag such as v0.4.0. CONTRIBUTING.md lists the steps before tagging.
+# Makes a release from a tag such as v0.5.0. CONTRIBUTING.md lists the steps before tagging.
 name: release
 on:
   push:
