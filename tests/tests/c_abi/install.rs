@@ -108,6 +108,7 @@ fn everything_is_installed_where_the_tools_look_for_it() {
         "lib/gocore_etcd/gocore_etcd.tsan.supp",
         "include/gocore_etcd.h",
         "include/gocore_etcd.hpp",
+        "include/gocore_etcd_cdef.h",
         "include/gocore_etcd/lock.hpp",
     ];
     for file in files {

@@ -1,8 +1,9 @@
-//! `cargo xtask header`: writes `include/gocore_etcd.h` and `ffi/abi/symbols.txt` from the sources of `ffi/`.
+//! `cargo xtask header`: writes the C headers in `include/` and `ffi/abi/symbols.txt` from the sources of `ffi/`.
 //!
 //! cbindgen converts types and functions to C. This module adds the introduction at the top, arranges the items in one
 //! section per file in the order of `ffi/sections.txt`, puts the handles first, and adds the `_INIT` macros.
 
+mod cdef;
 mod item;
 mod symbols;
 
@@ -17,9 +18,10 @@ use gocore_etcd_release::paths::workspace;
 use self::item::{Item, Kind};
 
 const HEADER: &str = "include/gocore_etcd.h";
+const CDEF_HEADER: &str = "include/gocore_etcd_cdef.h";
 const SYMBOLS: &str = "ffi/abi/symbols.txt";
 
-/// Writes include/gocore_etcd.h and ffi/abi/symbols.txt from the sources.
+/// Writes include/gocore_etcd.h, include/gocore_etcd_cdef.h and ffi/abi/symbols.txt from the sources.
 #[derive(Parser)]
 #[command(bin_name = "cargo xtask header")]
 struct Options {
@@ -44,15 +46,17 @@ fn run(options: &Options) -> Result<()> {
     }
     let header = generate()?;
     write(HEADER, &header)?;
+    write(CDEF_HEADER, &cdef::from_header(&header))?;
     write(SYMBOLS, &symbols::declared_functions(&header))?;
     println!("{HEADER}: {} functions", symbols::declared_functions(&header).lines().count());
     Ok(())
 }
 
-/// Fails if the header or the list of symbols is stale. `tests/tests/c_abi/header.rs` compares them with the library.
+/// Fails if a header or the list of symbols is stale. `tests/tests/c_abi/header.rs` compares them with the library.
 fn check() -> Result<()> {
     let header = generate()?;
-    for (path, generated) in [(HEADER, header.clone()), (SYMBOLS, symbols::declared_functions(&header))] {
+    let (cdef, symbols) = (cdef::from_header(&header), symbols::declared_functions(&header));
+    for (path, generated) in [(HEADER, header), (CDEF_HEADER, cdef), (SYMBOLS, symbols)] {
         let found = fs::read_to_string(workspace().join(path)).unwrap_or_default();
         if found != generated {
             bail!("{path} is out of date: run `cargo xtask header`");

@@ -86,10 +86,10 @@ fn examples(workspace: &Path) -> Result<Vec<PathBuf>> {
     Ok(examples)
 }
 
-/// `gocore_etcd.h`, `gocore_etcd.hpp` and the files that it includes.
+/// The two C headers, `gocore_etcd.hpp` and the files that it includes.
 fn headers(include: &Path) -> Result<Vec<String>> {
     let parts = include.join("gocore_etcd");
-    let mut headers = vec!["gocore_etcd.h".to_owned(), "gocore_etcd.hpp".to_owned()];
+    let mut headers = ["gocore_etcd.h", "gocore_etcd_cdef.h", "gocore_etcd.hpp"].map(str::to_owned).to_vec();
     let entries = fs::read_dir(&parts).with_context(|| parts.display().to_string())?;
     for entry in entries {
         let name = entry.with_context(|| parts.display().to_string())?.file_name();
