@@ -1,4 +1,5 @@
 //! Uses the documentation as a new user does.
 
 mod first_steps;
+mod other_languages;
 mod site;
