@@ -4,9 +4,11 @@ The modules of `manual_site`:
 
 - `reference`: what the parts of the reference have in common; `python`, `c`, `cpp` and `command_line` write them
 - `docstrings`: converts Python's docstrings; `headers`: reads the headers and their comments
+- `capabilities`: groups the pages of C and C++; `names`: lists all items for the search
 - `github`: converts GitHub's Markdown; `links`: leads links into the repository to pages, and finds broken ones
 """
 
+import json
 import shutil
 from pathlib import Path
 
@@ -17,7 +19,7 @@ from mkdocs.structure.files import File, Files, InclusionLevel
 from mkdocs.structure.pages import Page
 from mkdocs.utils import get_relative_url
 
-from manual_site import c, command_line, cpp, github, links, python
+from manual_site import c, capabilities, command_line, cpp, github, links, names, python
 from manual_site.reference import Reference
 
 ROOT = Path(__file__).resolve().parents[2]
@@ -45,6 +47,9 @@ def on_config(config: MkDocsConfig) -> None:
     ]
     if undocumented := [f"{each.title}: {name}" for each in _references for name in each.undocumented]:
         raise PluginError("these public items have no documentation:\n  " + "\n  ".join(undocumented))
+    for reference in _references:
+        if reference.summaries:
+            capabilities.group(reference)
     config.nav = [*(config.nav or []), *(reference.navigation() for reference in _references)]
     if (Path(config.extra["scripts"]) / SEARCH_WORKER).exists():
         config.extra["polyfills"] = [f"assets/{SEARCH_WORKER}"]
@@ -63,6 +68,10 @@ def on_files(files: Files, config: MkDocsConfig) -> None:
             files.append(File.generated(config, reference.uri(name), content=text))
     for path in [Path(__file__).with_name("site.css"), *Path(config.extra["scripts"]).glob("*.js")]:
         files.append(File.generated(config, f"assets/{path.name}", abs_src_path=str(path)))
+    items = [name for reference in _references for name in names.of_reference(reference)]
+    items += names.of_rustdoc(Path(config.extra["rustdoc"]))
+    script = Path(__file__).with_name("names.js").read_text()
+    files.append(File.generated(config, "assets/names.js", content=f"const NAMES = {json.dumps(items)};\n{script}"))
 
 
 def on_page_content(html: str, page: Page, **_: object) -> str:
@@ -72,7 +81,7 @@ def on_page_content(html: str, page: Page, **_: object) -> str:
         page.meta["search"] = {"exclude": True}
     elif uri.startswith(("reference/", links.COPIES)):
         page.meta["search"] = {"boost": 0.1 if "/aio" in uri else 0.2}
-    return links.link_names(html, uri, _references)
+    return links.link_names(github.anchor_tabs(html), uri, _references)
 
 
 def on_post_page(output: str, page: Page, config: MkDocsConfig) -> str:

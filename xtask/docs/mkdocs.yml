@@ -16,7 +16,7 @@ nav:
       - Guides:
           [keys.md, locks.md, jobs.md, elections.md, services.md, settings.md, configuration.md, command-line.md, testing.md, recipes.md]
       - In production: [errors.md, deployment.md, monitoring.md, performance.md]
-      - Languages: [python.md, c-and-cpp.md, rust.md]
+      - Languages: [python.md, c-and-cpp.md, rust.md, other-languages.md]
       - Background: [comparison.md, migrating.md, python-etcd3.md, storage-format.md]
 
 theme:
@@ -34,6 +34,7 @@ theme:
       toggle: { icon: material/weather-sunny, name: Light colours }
   features: [content.code.copy, content.tabs.link, navigation.indexes, navigation.prune, navigation.tabs, navigation.sections, search.highlight, toc.follow]
 extra_css: [assets/site.css]
+extra_javascript: [assets/names.js]
 
 markdown_extensions:
   - admonition

@@ -6,7 +6,7 @@ from pathlib import Path
 from clang.cindex import Cursor, CursorKind
 
 from . import headers
-from .reference import Reference, escape, first_sentence, table
+from .reference import Reference, escape, first_sentence
 
 _SECTION = re.compile(rb"^/\* ={10,}\n \* (.+)\n((?s:.*?))\*/", re.MULTILINE)
 
@@ -19,11 +19,10 @@ def read(header: Path) -> Reference:
     sections = list(_SECTION.finditer(content))
     # The section "Lock: callbacks" continues the topic "Lock".
     topics: dict[str, list[str]] = {}
-    summaries: dict[str, str] = {}
     for section, end in zip(sections, [*(each.start() for each in sections[1:]), len(content)], strict=True):
         topic, _, part = section[1].decode().partition(": ")
         text = headers.without_markers("/*" + section[2].decode().removeprefix(" *"))
-        summaries.setdefault(topic, escape(first_sentence(text)))
+        reference.summaries.setdefault(_page(topic), escape(first_sentence(text)))
         blocks = topics.setdefault(topic, [f"# C: {topic}"])
         blocks += [f"## {part[0].upper()}{part[1:]}"] if part else []
         blocks.append(headers.markdown(text, "c"))
@@ -33,11 +32,7 @@ def read(header: Path) -> Reference:
     opening = headers.without_markers(content.decode().split("*/", maxsplit=1)[0])
     # The first two paragraphs name the file, and say what writes it.
     rules = headers.markdown(opening.split("\n\n", maxsplit=2)[-1], "c")
-    contents = table(("page", "about"), [(f"[{topic}]({_page(topic)})", summaries[topic]) for topic in topics])
-    reference.pages["index.md"] = (
-        "C",
-        f"# C reference\n\n`#include <{header.name}>`. {rules}\n\n## Topics\n\n{contents}",
-    )
+    reference.pages["index.md"] = ("C", f"# C reference\n\n`#include <{header.name}>`. {rules}")
     reference.pages |= {_page(topic): (topic, "\n\n".join(blocks)) for topic, blocks in topics.items()}
     return reference
 

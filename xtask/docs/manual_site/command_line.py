@@ -28,6 +28,7 @@ def _command(reference: Reference, program: Path, words: list[str], inherited: s
     name, page = " ".join([_NAME, *words]), f"{words[0]}.md" if words else "index.md"
     anchor = name.replace(" ", "-")
     reference.items[anchor] = page
+    reference.names[name] = anchor
     yield f"{'#' * max(1, len(words))} {name} {{#{anchor}}}"
     if text.startswith("Usage:"):
         reference.undocumented.append(name)

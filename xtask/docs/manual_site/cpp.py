@@ -30,7 +30,7 @@ def read(header: Path) -> Reference:
     reference = Reference("C++", "cpp", source="include/gocore_etcd.hpp", item_sources=("include/",))
     declarations = list(_public(headers.parse(header, "-xc++", "-std=c++17"), ["gocore", "etcd"]))
     writer = _Writer(reference, {each.spelling: each for each in declarations if each.kind in _CLASSES})
-    pages, rows = {}, []
+    pages = {}
     for path in sorted({Path(each.location.file.name).resolve() for each in declarations}):
         page, opening = f"{path.stem}.md", _opening(path)
         blocks = [f"# {path.name}", headers.markdown(opening, "cpp")]
@@ -38,7 +38,7 @@ def read(header: Path) -> Reference:
         for overloads in _by_name(in_file).values():
             blocks += writer.item(overloads, page)
         pages[page] = (path.name, "\n\n".join(blocks))
-        rows.append((f"[{path.name}]({page})", escape(first_sentence(opening))))
+        reference.summaries[page] = escape(first_sentence(opening))
 
     rules = headers.markdown(_opening(header).split("\n\n", maxsplit=1)[-1], "cpp")
     types = ", ".join(f"`{name}`{{.ref}}" for name in sorted(writer.classes) if name not in writer.owners)
@@ -46,8 +46,7 @@ def read(header: Path) -> Reference:
         "# C++ reference",
         f"`#include <{header.name}>`. Everything is in the namespace `gocore::etcd`. Start at `Client`{{.ref}}.",
         rules,
-        f"## Classes\n\n{types}\n\n## Headers",
-        table(("header", "about"), rows),
+        f"## Classes\n\n{types}",
     ]
     reference.pages = {"index.md": ("C++", "\n\n".join(index))} | pages
     return reference
@@ -87,6 +86,7 @@ class _Writer:
             ]
         anchor = re.sub(r"[^\w:]", lambda found: f"-{ord(found[0]):x}", full_name)
         self.reference.items[anchor] = page
+        self.reference.names[f"gocore::etcd::{full_name}"] = anchor
         if first.kind in _CLASSES:
             fields = [each for each in _members(first) if each.kind == CursorKind.FIELD_DECL]
             body, definitions = headers.fields(fields, "cpp")
@@ -109,6 +109,8 @@ class _Writer:
         for base, _ in self._bases(name):
             functions = _by_name(each for each in _members(self.classes[base]) if each.kind in _FUNCTIONS)
             owner = self.owners.get(base, base)
+            for each in filter(str.isidentifier, functions):
+                self.reference.names.setdefault(f"gocore::etcd::{name}::{each}", f"{owner}::{each}")
             links = ", ".join(f"`{owner}::{each}`{{.ref}}" for each in functions if each != base)
             rows += [(Path(self.classes[base].location.file.name).name, links)] if links else []
         return [table(("from", "further functions"), rows)] if rows else []

@@ -18,6 +18,12 @@ class Reference:
     """The title and the Markdown of each page, by the name of its file. `index.md` comes first."""
     items: dict[str, str] = field(default_factory=dict)
     """The page of each item, by its full name, which is also its anchor."""
+    names: dict[str, str] = field(default_factory=dict)
+    """The anchor for each name that users write. Empty if the anchors are these names."""
+    summaries: dict[str, str] = field(default_factory=dict)
+    """A sentence about each page that belongs to a capability."""
+    groups: dict[str, list[str]] = field(default_factory=dict)
+    """The pages of each capability."""
     undocumented: list[str] = field(default_factory=list)
     """The public calls and types that have no text."""
 
@@ -25,9 +31,11 @@ class Reference:
         """Return the path of a page in the site's sources."""
         return f"reference/{self.folder}/{page}"
 
-    def navigation(self) -> dict[str, list[dict[str, str]]]:
+    def navigation(self) -> dict[str, list[object]]:
         """Return its entry in the navigation of MkDocs."""
-        return {f"{self.title} reference": [{title: self.uri(name)} for name, (title, _) in self.pages.items()]}
+        entries = {name: {title: self.uri(name)} for name, (title, _) in self.pages.items()}
+        groups = [{title: [entries.pop(name) for name in names]} for title, names in self.groups.items()]
+        return {f"{self.title} reference": [*entries.values(), *groups]}
 
 
 def escape(text: str) -> str:

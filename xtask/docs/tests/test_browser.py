@@ -4,7 +4,7 @@ import os
 from pathlib import Path
 
 import pytest
-from playwright.sync_api import expect, sync_playwright
+from playwright.sync_api import Page, expect, sync_playwright
 
 SITE = Path(os.environ["SITE"])
 TIMEOUT_MS = 180_000
@@ -36,6 +36,43 @@ def test_a_search_finds_the_guide_and_the_reference(page, query, guide):
         expect(page.locator(f'{results}[href*="/reference/{language}/"]').first).to_be_attached()
     page.locator(f'{results}[href^="{(SITE / guide).as_uri()}"]').first.click()
     expect(page.locator("article mark").first).to_contain_text(query, ignore_case=True)
+
+
+@pytest.mark.parametrize(
+    ("name", "address"),
+    [
+        ("gocore_etcd_lock_acquire", "c/lock.html#gocore_etcd_lock_acquire"),
+        ("gocore_etcd_kv_get()", "c/keys-and-values.html#gocore_etcd_kv_get"),
+        ("register_service", "cpp/registry.html#Client::register_service"),
+        ("gocore::etcd::Lock::on_lost", "cpp/lock_like.html#Losable::on_lost"),
+        ("try_lock", "python/Client.html#gocore_etcd.Client.try_lock"),
+        ("aio.Client.lock", "python/aio.Client.html#gocore_etcd.aio.Client.lock"),
+        ("Client::lock_with", "rust/gocore_etcd_core/struct.Client.html#method.lock_with"),
+        ("config rollback", "command-line/config.html#gocore-etcd-config-rollback"),
+    ],
+)
+def test_a_search_for_an_exact_name_finds_it_first(page: Page, name: str, address: str) -> None:
+    url = f"{SITE.as_uri()}/reference/{address}"
+    page.goto((SITE / "reference/c/index.html").as_uri())
+    page.locator(".md-search__input").press_sequentially(name)
+    expect(page.locator(".md-search-result__meta")).to_contain_text("matching")
+    assert page.locator(".md-search-result a").first.get_attribute("href") == url
+    page.keyboard.press("Enter")
+    page.wait_for_url(url)
+    expect(page.locator(":target")).to_be_visible()
+
+
+@pytest.mark.parametrize("guide", ["getting-started", "keys", "locks", "jobs", "elections", "services", "settings"])
+def test_the_first_example_of_a_guide_has_a_tab_for_each_language(page: Page, guide: str) -> None:
+    page.goto((SITE / f"{guide}.html").as_uri())
+    assert page.locator(".tabbed-labels").first.locator("label").all_inner_texts() == ["Python", "Rust", "C", "C++"]
+
+
+def test_a_link_to_the_section_of_a_language_selects_its_tab(page: Page) -> None:
+    page.goto((SITE / "jobs.html").as_uri())
+    page.locator(".tabbed-labels").get_by_text("Rust").click()
+    page.goto(f"{SITE.as_uri()}/connecting.html#tls-in-c")
+    expect(page.locator(".tabbed-block").get_by_text("GOCORE_ETCD_TLS_CONFIG_INIT").first).to_be_in_viewport()
 
 
 def test_the_chosen_language_is_remembered_on_other_pages(page):

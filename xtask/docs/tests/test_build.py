@@ -5,7 +5,7 @@ import textwrap
 import pytest
 from mkdocs.exceptions import PluginError
 
-from manual_site import c, command_line, cpp, github, links, python
+from manual_site import c, capabilities, command_line, cpp, github, links, python
 from manual_site.reference import Reference
 
 
@@ -137,3 +137,22 @@ def test_sections_for_several_languages_become_tabs_and_keep_their_anchors():
     anchors = '<span id="rust"></span><span id="tls-in-c"></span>\n\n'
     tabs = '=== "Rust"\n\n    a\n\n=== "C"\n\n    ```c\n    #include <b>\n    ```\n\n'
     assert github.convert(page) == f"{anchors}{tabs}## Next {{#next}}\n\n### C {{#c}}\n\nalone\n"
+
+
+def test_the_other_languages_of_a_guide_become_tabs_of_its_first_example() -> None:
+    page = "```python\na\n```\n\nRule.\n\n## In other languages\n\nNote.\n\n### C\n\nb\n\n## Next\n"
+    anchors = '<span id="in-other-languages"></span><span id="c"></span>\n\n'
+    tabs = '=== "Python"\n\n    ```python\n    a\n    ```\n\n=== "C"\n\n    Note.\n\n\n    b\n\n'
+    assert github.convert(page) == f"{anchors}{tabs}\n\nRule.\n\n## Next {{#next}}\n"
+
+
+def test_each_page_of_a_reference_needs_a_capability() -> None:
+    pages = {"index.md": ("C", ""), "lock.md": ("Lock", "")}
+    reference = Reference("C", "c", source="a.h", pages=pages, summaries={"lock.md": "Locks."})
+    capabilities.group(reference)
+    assert reference.navigation() == {
+        "C reference": [{"C": "reference/c/index.md"}, {"Locks and jobs": [{"Lock": "reference/c/lock.md"}]}]
+    }
+    reference.summaries["queue.md"] = "Queues."
+    with pytest.raises(PluginError, match=r"add queue\.md to a capability"):
+        capabilities.group(reference)
