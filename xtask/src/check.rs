@@ -10,6 +10,7 @@ use gocore_etcd_release::paths::workspace;
 use gocore_etcd_release::platform::{MACOS, add_target};
 use gocore_etcd_release::zig::Zig;
 
+use crate::compat;
 use crate::run::run_command;
 use crate::simulate;
 use crate::wheel;
@@ -32,6 +33,7 @@ pub(crate) fn run() -> Result<()> {
     check_macos()?;
     check_go()?;
     check_workflows()?;
+    compat::check()?;
     wheel::check()
 }
 

@@ -4,6 +4,7 @@
 
 mod bench;
 mod check;
+mod compat;
 mod dist;
 mod etcd;
 mod fuzz;
@@ -33,6 +34,8 @@ enum Command {
     Setup,
     /// Check format, lints, types, documentation and the C header: for every commit
     Check,
+    /// Compare the API of each language and the flags of the command line with those of each release
+    Compat(ForwardedArgs),
     /// Build the manual with search and the reference into target/site
     Docs,
     /// Write include/gocore_etcd.h and ffi/abi/symbols.txt from the sources
@@ -71,6 +74,7 @@ fn main() -> ExitCode {
         Command::Python(forwarded) => run::python(&forwarded.args),
         Command::Setup => run::demo(&["--setup".to_owned()]),
         Command::Check => check::run(),
+        Command::Compat(forwarded) => compat::run(&forwarded.args),
         Command::Docs => site::build().map(|site| println!("{}", site.join("index.html").display())),
         Command::Header(forwarded) => run::program("header", "dev", &forwarded.args),
         // clap would drop a `--` that comes first, and cargo needs it.

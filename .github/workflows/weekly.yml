@@ -1,0 +1,69 @@
+# Runs what takes too long for each pull request, and what can begin to fail without a commit.
+name: weekly
+on:
+  schedule:
+    - cron: "17 4 * * 1"
+  workflow_dispatch:
+
+permissions:
+  contents: read
+
+jobs:
+  compat:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 60
+    steps:
+      - uses: actions/checkout@v6
+        with:
+          # The released commits too.
+          fetch-depth: 0
+      - uses: actions/setup-go@v6
+        with:
+          go-version: stable
+          cache: false
+      - run: sudo apt-get update && sudo apt-get install --yes abigail-tools libgrpc++-dev
+      - run: cargo xtask compat
+      - name: Check that it finds deliberate breaks
+        run: cargo xtask test --all --test compat
+
+  advisories-and-licences:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 30
+    steps:
+      - uses: actions/checkout@v6
+      - run: cargo install --locked cargo-deny@0.19.0
+      - run: cargo deny --workspace --locked check advisories licenses
+
+  # The code for settings reads serde's messages and pydantic's internals, and users choose the versions of both.
+  newest-serde:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 45
+    steps:
+      - uses: actions/checkout@v6
+      - uses: actions/setup-go@v6
+        with:
+          go-version: stable
+          cache: false
+      - run: cargo update serde serde_core serde_derive serde_json
+        env:
+          # Also versions that need a newer Rust than we do.
+          CARGO_RESOLVER_INCOMPATIBLE_RUST_VERSIONS: allow
+      - run: cargo xtask test --lib config
+      - run: cargo xtask test --test config_manager
+
+  newest-pydantic:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 45
+    steps:
+      - uses: actions/checkout@v6
+      - uses: actions/setup-python@v6
+        with:
+          python-version: "3.13"
+      - uses: actions/setup-go@v6
+        with:
+          go-version: stable
+          cache: false
+      - run: go build -C tools/etcd -o "$RUNNER_TEMP/etcd" .
+      - run: pip install -C build-args="--profile dev" ./python -r python/tools.txt
+      - run: pip install --upgrade pydantic pydantic-settings
+      - run: ETCD_BIN="$RUNNER_TEMP/etcd" pytest -n 4 python/tests/config

@@ -1,0 +1,175 @@
+"""Breaks copies of release 0.4.0, whose text never changes. Rust and the command line get small crates instead."""
+
+import fcntl
+import os
+import shutil
+import sys
+from collections.abc import Iterable, Iterator
+from pathlib import Path
+
+import pytest
+
+from compat import c, cli, cpp, rust
+from compat.tools import CACHE, WORKSPACE, run
+from compat.tree import Tree, released
+
+HEADER = "include/gocore_etcd.h"
+needs_abidiff = pytest.mark.skipif(not shutil.which("abidiff"), reason="there is no abidiff")
+
+
+def copy_of_release(folder: Path) -> Tree:
+    tree, source = Tree(folder / "source", folder), released("9f9c173").root
+    for name in ("include", "python/gocore_etcd", "examples/c"):
+        shutil.copytree(source / name, tree.root / name)
+    shutil.copy(source / "examples/cpp/lock.cpp", tree.root / "examples")
+    return tree
+
+
+@pytest.fixture
+def old(tmp_path: Path) -> Tree:
+    return copy_of_release(tmp_path / "old")
+
+
+@pytest.fixture
+def new(tmp_path: Path) -> Tree:
+    return copy_of_release(tmp_path / "new")
+
+
+@pytest.fixture
+def build_lock() -> Iterator[None]:
+    with (CACHE / "lock").open("w") as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        yield
+
+
+def edit(tree: Tree, name: str, before: str, after: str) -> None:
+    file = tree.root / name
+    assert before in file.read_text()
+    file.write_text(file.read_text().replace(before, after))
+
+
+def assert_reported(lines: Iterable[str], *expected: str) -> None:
+    report = "\n".join(lines)
+    assert [text for text in expected if text not in report] == [], report
+
+
+def command(part: str, tree: Tree, path: str = os.environ["PATH"]) -> tuple[int, list[str]]:
+    options = [f"--part={part}", "--release=0.4.0", f"--tree={tree.root}"]
+    folder = WORKSPACE / "xtask/compat"
+    result = run(sys.executable, "-m", "compat", *options, cwd=folder, env={"PATH": path}, check=False)
+    return result.returncode, result.stdout.splitlines()
+
+
+def test_an_accepted_break_passes(new: Tree) -> None:
+    edit(new, "python/gocore_etcd/_internal/config/manager.py", "save_defaults: bool = True", "save_defaults = None")
+    assert command("python", new) == (0, ["python 0.4.0: ok (1 accepted)"])
+
+
+def test_a_missing_tool_fails(new: Tree) -> None:
+    assert command("c", new, str(new.output)) == (1, ["c 0.4.0: NOT CHECKED: cc is missing (Debian: apt install gcc)"])
+
+
+def test_breaks_in_python_fail(new: Tree) -> None:
+    edit(new, "python/gocore_etcd/lock.py", "ttl: Seconds = 30", "ttl: Seconds = 31")
+    edit(new, "python/gocore_etcd/lock.py", "shared: bool", "reader: bool")
+    edit(new, "python/gocore_etcd/lock.py", "def contenders", "def waiters")
+    edit(new, "python/gocore_etcd/lock.py", "def unlock", "async def unlock")
+    edit(new, "python/gocore_etcd/_errors.py", "(EtcdError, LookupError)", "(Exception)")
+    edit(new, "python/gocore_etcd/_native.pyi", "class KeyValue", "class Entry")
+    code, lines = command("python", new)
+    assert code == 1
+    assert_reported(
+        lines,
+        "lock(ttl): Parameter default was changed: 30 -> 31",
+        "lock(shared): Parameter was removed",
+        "Client.contenders: Public object was removed",
+        "gocore_etcd.Lock.unlock is no longer a plain function",
+        "gocore_etcd.NotFoundError is no longer a LookupError",
+        "gocore_etcd.NotFoundError is no longer a EtcdError",
+        "gocore_etcd.KeyValue is no longer defined",
+    )
+
+
+@needs_abidiff
+def test_a_c_struct_with_its_size_may_grow(old: Tree, new: Tree) -> None:
+    edit(new, HEADER, "} gocore_etcd_put_options;", "int64_t added; } gocore_etcd_put_options;")
+    edit(new, HEADER, "{ sizeof(gocore_etcd_put_options), 0 }", "{ sizeof(gocore_etcd_put_options), 0, 0 }")
+    assert list(c.breaks(old, new)) == []
+
+
+@needs_abidiff
+@pytest.mark.parametrize(
+    ("before", "after", "expected"),
+    [
+        ("gocore_etcd_lock_remaining(", "gocore_etcd_lock_left(", "abidiff: 'function int64_t gocore_etcd_lock_rem"),
+        ("int64_t gocore_etcd_lock_token(", "int32_t gocore_etcd_lock_token(", "return type changed"),
+        ("int32_t once;", "int64_t inserted; int32_t once;", "data member insertion"),
+        ("int32_t once;", "float once;", "type of 'int32_t once' changed"),
+        ("int32_t once;", "int32_t single;", "gocore_etcd_lock_options.once was removed"),
+        ("} gocore_etcd_compare;", "int64_t added; } gocore_etcd_compare;", "data member insertion"),
+        ("GOCORE_ETCD_LOG_WARN 2", "GOCORE_ETCD_LOG_WARN 7", "GOCORE_ETCD_LOG_WARN was 2, and is 7"),
+        ("gocore_etcd_lock_acquire(", "gocore_etcd_lock_take(", "lock.c does not compile"),
+    ],
+)
+def test_a_break_in_c_is_found(old: Tree, new: Tree, before: str, after: str, expected: str) -> None:
+    edit(new, HEADER, before, after)
+    assert_reported(c.breaks(old, new), expected)
+
+
+def test_breaks_in_cpp_are_found(old: Tree, new: Tree) -> None:
+    edit(new, "include/gocore_etcd/lock.hpp", "int64_t limit = 0;", "int32_t limit = 0; int64_t added = 0;")
+    edit(new, "include/gocore_etcd/lock.hpp", "using SharedLockOptions = LockOptions;", "")
+    edit(new, "include/gocore_etcd/lock.hpp", " token() const", " fencing_token() const")
+    edit(new, "include/gocore_etcd/txn_lock_guard.hpp", "lock.token()", "lock.fencing_token()")
+    edit(new, "include/gocore_etcd/election.hpp", "struct ElectionOptions {", "struct ElectionOptions { Duration a;")
+    assert_reported(
+        cpp.breaks(old, new),
+        "LockOptions::limit was long",
+        "LockOptions has another size, and no new ABI tag",
+        "SharedLockOptions was removed",
+        "ElectionOptions had the fields ttl",
+        "lock.cpp does not compile",
+    )
+
+
+def write_crates(tree: Tree, *, library: str = "", usage: str = "") -> None:
+    (tree.root / "Cargo.toml").write_text('[workspace]\nmembers = ["core", "cli"]\nresolver = "3"')
+    for name, target, code in (
+        ("core", "[lib]", library),
+        ("cli", '[[bin]]\nname = "gocore-etcd"', f'fn main() {{ print!("{usage}") }}'),
+    ):
+        (tree.root / name).mkdir()
+        package = f'[package]\nname = "gocore-etcd-{name}"\nversion = "0.0.1"\nedition = "2024"'
+        (tree.root / name / "Cargo.toml").write_text(f'{package}\n{target}\npath = "code.rs"')
+        (tree.root / name / "code.rs").write_text(code)
+    run("cargo", "generate-lockfile", cwd=tree.root)
+
+
+@pytest.mark.skipif(not rust.SEMVER_CHECKS.exists(), reason="`cargo xtask compat` has not installed its tool for Rust")
+@pytest.mark.usefixtures("build_lock")
+def test_breaks_in_rust_are_found_except_in_hidden_modules(old: Tree, new: Tree) -> None:
+    library = """
+        mod private { pub struct Options { pub ttl: Option<u32>, } }
+        pub use private::Options;
+        pub enum Event { Put(u32) }
+        pub fn lock() {}
+        #[doc(hidden)] pub mod bridge { pub fn lock() {} pub struct Call(pub u32); }
+    """
+    write_crates(old, library=library)
+    write_crates(new, library=library.replace("u32", "u64").replace("lock", "take").replace(">,", ">, pub added: u8"))
+    expected = [
+        "function_missing: function gocore_etcd_core::lock",
+        "constructible_struct_adds_field: field Options.added",
+        "crate::Options::ttl was core::Option<u32>, and is core::Option<u64>",
+        "crate::Event::Put::0 was u32, and is u64",
+    ]
+    found = list(rust.breaks(old, new))
+    assert_reported(found, *expected)
+    assert len(found) == len(expected), found
+
+
+@pytest.mark.usefixtures("build_lock")
+def test_removed_flags_are_found(old: Tree, new: Tree) -> None:
+    write_crates(old, usage="  -v, --verbose\n      --shared\n      --wait\n      --as <F>  [possible values: a, b]\n")
+    write_crates(new, usage="      --verbose\n      --wait [<TIME>]\n      --as <F>  [possible values: a]\n")
+    assert set(cli.breaks(old, new)) == {f"`gocore-etcd {use}` was removed" for use in ("-v", "--shared", "--as b")}
