@@ -211,9 +211,9 @@ private:
     std::string join_parts(Join &&join, const std::vector<std::string> &parts, Error &error) const noexcept
     {
         return detail::catch_oom(error, [&] {
-            std::vector<const char *> c_parts;
+            detail::CArray<const char *> c_parts(parts.size());
             for (const std::string &part : parts)
-                c_parts.push_back(detail::c_string(part, "invalid argument: parts: must not contain NUL", error));
+                c_parts.add(detail::c_string(part, "invalid argument: parts: must not contain NUL", error));
             char *text = nullptr;
             if (!error)
                 join(handle_.get(), c_parts.data(), c_parts.size(), &text, detail::ErrorOut(error));

@@ -56,9 +56,10 @@ inline const char *optional_c_string(const std::string &given, const char *messa
 }
 
 /// A Config as a C struct. It borrows the strings, and sets `error` if one of them contains NUL.
-class GOCORE_ETCD_ABI_TAG CConfig {
+class GOCORE_ETCD_DETAIL_ABI_TAG CConfig {
 public:
     CConfig(const Config &config, const ConnectOptions &options, Error &error)
+        : endpoints_(config.endpoints.size()), labels_(options.metric_labels.size())
     {
         c_value_.cache_dir =
             optional_c_string(options.cache_dir, "invalid argument: cache_dir: must not contain NUL", error);
@@ -66,11 +67,11 @@ public:
             optional_c_string(options.password_file, "invalid argument: password_file: must not contain NUL", error);
         const char *const message = "invalid argument: metric_labels: must not contain NUL";
         for (const auto &label : options.metric_labels)
-            labels_.push_back({c_string(label.first, message, error), c_string(label.second, message, error)});
+            labels_.add({c_string(label.first, message, error), c_string(label.second, message, error)});
         c_value_.metric_labels = labels_.data();
         c_value_.metric_labels_len = labels_.size();
         for (const std::string &endpoint : config.endpoints)
-            endpoints_.push_back(c_string(endpoint, "invalid argument: config.endpoints: must not contain NUL", error));
+            endpoints_.add(c_string(endpoint, "invalid argument: config.endpoints: must not contain NUL", error));
         c_value_.endpoints = endpoints_.data();
         c_value_.endpoints_len = endpoints_.size();
         c_value_.prefix =
@@ -115,8 +116,8 @@ private:
         c_value_.tls = &tls_;
     }
 
-    std::vector<const char *> endpoints_;
-    std::vector<gocore_etcd_metadata> labels_;
+    CArray<const char *> endpoints_;
+    CArray<gocore_etcd_metadata> labels_;
     gocore_etcd_tls_config tls_ = GOCORE_ETCD_TLS_CONFIG_INIT;
     gocore_etcd_client_config c_value_ = GOCORE_ETCD_CLIENT_CONFIG_INIT;
 };

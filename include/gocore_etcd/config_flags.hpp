@@ -36,14 +36,14 @@ inline Arguments parse_args(gocore_etcd_config_manager *manager, int argc, const
 {
     return catch_oom(error, [&] {
         const char *message = "invalid argument: flags: must not contain NUL";
-        std::vector<gocore_etcd_config_flag> c_flags;
+        CArray<gocore_etcd_config_flag> c_flags(flags.size());
         for (const Flag &flag : flags)
-            c_flags.push_back({c_string(flag.path, message, error), c_string(flag.description, message, error),
-                               flag.secret, /*reserved=*/0});
+            c_flags.add({c_string(flag.path, message, error), c_string(flag.description, message, error),
+                         flag.secret, /*reserved=*/0});
         // C changes the array, but not the strings.
-        std::vector<char *> args;
+        CArray<char *> args(argv != nullptr && argc > 0 ? static_cast<size_t>(argc) : 0);
         for (int n = 0; argv != nullptr && n < argc; ++n)
-            args.push_back(const_cast<char *>(argv[n]));
+            args.add(const_cast<char *>(argv[n]));
         char *help = nullptr;
         if (!error)
             gocore_etcd_config_manager_parse_args(manager, &argc, args.data(), c_flags.data(), c_flags.size(), &help,
@@ -51,7 +51,7 @@ inline Arguments parse_args(gocore_etcd_config_manager *manager, int argc, const
         const OwnedCString owned_help(help);
         Arguments arguments{{}, std::string(view(help))};
         if (!error && argc > 1)
-            arguments.rest.assign(args.begin() + 1, args.begin() + argc);
+            arguments.rest = std::vector<std::string>(args.data() + 1, args.data() + argc);
         return arguments;
     });
 }

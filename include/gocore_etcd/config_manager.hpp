@@ -65,9 +65,10 @@ namespace detail {
 
 /// The settings as a C struct. It borrows the strings, and sets `error` if one of them contains NUL or the source is
 /// empty.
-class GOCORE_ETCD_ABI_TAG CSettings {
+class GOCORE_ETCD_DETAIL_ABI_TAG CSettings {
 public:
     CSettings(const ConfigManagerSettings &settings, const std::string &environment_prefix, Error &error)
+        : overlays_(settings.overlays.size())
     {
         c_value_.environment_prefix =
             optional_c_string(environment_prefix, "invalid argument: environment_prefix: must not contain NUL", error);
@@ -87,7 +88,7 @@ public:
                     Error(GOCORE_ETCD_STATUS_INVALID_ARGUMENT, "invalid argument: settings.source: must not be empty");
         }
         for (const ConfigSource *overlay : settings.overlays)
-            overlays_.push_back(overlay == nullptr ? nullptr : overlay->get());
+            overlays_.add(overlay == nullptr ? nullptr : overlay->get());
         c_value_.overlays = overlays_.data();
         c_value_.overlays_len = overlays_.size();
         c_value_.environment = settings.environment ? 1 : 0;
@@ -102,7 +103,7 @@ public:
     const gocore_etcd_config_manager_settings *get() const noexcept { return &c_value_; }
 
 private:
-    std::vector<const gocore_etcd_config_source *> overlays_;
+    CArray<const gocore_etcd_config_source *> overlays_;
     gocore_etcd_config_manager_settings c_value_ = GOCORE_ETCD_CONFIG_MANAGER_SETTINGS_INIT;
 };
 

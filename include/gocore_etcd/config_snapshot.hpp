@@ -17,9 +17,6 @@ template <typename T> inline constexpr bool is_vector = false;
 template <typename T> inline constexpr bool is_vector<std::vector<T>> = true;
 template <typename T> inline constexpr bool is_optional = false;
 template <typename T> inline constexpr bool is_optional<std::optional<T>> = true;
-template <typename Rep, typename Period> std::chrono::duration<Rep, Period> base_of(std::chrono::duration<Rep, Period>);
-template <typename T, typename = void> inline constexpr bool is_duration = false;
-template <typename T> inline constexpr bool is_duration<T, std::void_t<decltype(base_of(std::declval<T>()))>> = true;
 
 inline Error out_of_range(const char *path)
 {

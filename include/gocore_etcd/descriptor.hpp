@@ -49,25 +49,25 @@ inline Descriptor descriptor_of(const gocore_etcd_instance *instance)
 }
 
 /// Metadata as a C array. It borrows the strings, and sets `error` if one of them contains NUL.
-class CMetadata {
+class GOCORE_ETCD_DETAIL_ABI_TAG CMetadata {
 public:
-    CMetadata(const Metadata &metadata, Error &error)
+    CMetadata(const Metadata &metadata, Error &error) : c_value_(metadata.size())
     {
         const char *message = "invalid argument: metadata: must not contain NUL";
         for (const auto &[key, value] : metadata)
-            c_value_.push_back({c_string(key, message, error), c_string(value, message, error)});
+            c_value_.add({c_string(key, message, error), c_string(value, message, error)});
     }
     /// Not NULL even if there are no entries, because in an update NULL means no change.
-    const gocore_etcd_metadata *data() const noexcept { return c_value_.empty() ? &placeholder_ : c_value_.data(); }
+    const gocore_etcd_metadata *data() const noexcept { return size() == 0 ? &placeholder_ : c_value_.data(); }
     size_t size() const noexcept { return c_value_.size(); }
 
 private:
-    std::vector<gocore_etcd_metadata> c_value_;
+    CArray<gocore_etcd_metadata> c_value_;
     gocore_etcd_metadata placeholder_ = {nullptr, nullptr};
 };
 
 /// A Descriptor as a C struct. It borrows the strings, and sets `error` if one of them contains NUL.
-class CDescriptor {
+class GOCORE_ETCD_DETAIL_ABI_TAG CDescriptor {
 public:
     CDescriptor(const Descriptor &descriptor, Error &error) : metadata_(descriptor.metadata, error)
     {

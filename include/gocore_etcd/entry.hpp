@@ -38,11 +38,11 @@ struct Listing {
 
     Listing() = default;
     explicit Listing(const gocore_etcd_kv_listing *listing)
-        : count(gocore_etcd_kv_listing_count(listing)), more(gocore_etcd_kv_listing_more(listing)),
-          revision(gocore_etcd_kv_listing_revision(listing))
+        : entries(gocore_etcd_kv_listing_len(listing)), count(gocore_etcd_kv_listing_count(listing)),
+          more(gocore_etcd_kv_listing_more(listing)), revision(gocore_etcd_kv_listing_revision(listing))
     {
-        for (size_t n = 0; n < gocore_etcd_kv_listing_len(listing); ++n)
-            entries.emplace_back(gocore_etcd_kv_listing_entry(listing, n));
+        for (size_t n = 0; n < entries.size(); ++n)
+            entries[n] = Entry(gocore_etcd_kv_listing_entry(listing, n));
     }
 };
 

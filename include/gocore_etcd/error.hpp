@@ -15,6 +15,7 @@
 #include <string>
 #include <string_view>
 #include <type_traits>
+#include <utility>
 
 #if defined(__cpp_exceptions) || defined(__EXCEPTIONS)
 #define GOCORE_ETCD_HAS_EXCEPTIONS 1
@@ -32,6 +33,8 @@
 // grown gets a new name for the linker, and so do inline functions in `detail` whose own classes or results have grown.
 // Options grow at their end only. A struct with this tag cannot be declared before its header is included.
 #define GOCORE_ETCD_ABI_TAG [[gnu::abi_tag("v5")]]
+// For what has changed in `detail` since, so that the public structs keep their names.
+#define GOCORE_ETCD_DETAIL_ABI_TAG [[gnu::abi_tag("v6")]]
 // The name of GOCORE_ETCD_ABI_TAG in 0.2.0.
 #define GOCORE_ETCD_CHANGED GOCORE_ETCD_ABI_TAG
 
@@ -70,6 +73,21 @@ constexpr int64_t capped(Milliseconds given, Milliseconds limit = year) noexcept
     return (given > limit ? limit : given).count();
 }
 
+template <typename Rep, typename Period> std::chrono::duration<Rep, Period> base_of(std::chrono::duration<Rep, Period>);
+template <typename T, typename = void> inline constexpr bool is_duration = false;
+template <typename T> inline constexpr bool is_duration<T, std::void_t<decltype(base_of(std::declval<T>()))>> = true;
+
+template <typename Time> struct DerivedFrom : Time {};
+/// Enables a constructor of `Self` for a class that is no duration but converts to `Time`. It would be ambiguous with
+/// the class's own conversion to any type, or to a reference to `Self`. A volatile reference binds to no temporary.
+template <typename T, typename Time, typename Self>
+using IfConverts = std::enable_if_t<!is_duration<T> && std::is_convertible_v<T, Time> &&
+                                        !std::is_convertible_v<T, DerivedFrom<Time>> &&
+                                        !std::is_convertible_v<T, const volatile Self &>,
+                                    int>;
+/// An implicit conversion. A cast could also take the argument for a number of ticks.
+template <typename Time> constexpr Time converted(Time time) noexcept { return time; }
+
 } // namespace detail
 
 /// Milliseconds that every std::chrono::duration converts to. A fraction of a millisecond is rounded, but never to
@@ -81,8 +99,17 @@ template <typename Count> class BasicDuration : public std::chrono::duration<Cou
 public:
     constexpr BasicDuration() noexcept : Base(0) {}
     constexpr explicit BasicDuration(Count milliseconds) noexcept : Base(milliseconds) {}
+    template <typename Integer, std::enable_if_t<std::is_integral_v<Integer>, int> = 0>
+    constexpr explicit BasicDuration(Integer milliseconds) noexcept : Base(milliseconds)
+    {
+    }
     template <typename Rep, typename Period>
     constexpr BasicDuration(std::chrono::duration<Rep, Period> given) noexcept : Base(detail::to_ticks<Base>(given))
+    {
+    }
+    /// Also accepts what converts to milliseconds, such as a std::atomic of them.
+    template <typename T, detail::IfConverts<T, Base, BasicDuration> = 0>
+    constexpr BasicDuration(T &&given) : Base(detail::converted<Base>(std::forward<T>(given)))
     {
     }
 
@@ -110,6 +137,11 @@ public:
     template <typename SinceEpoch>
     constexpr Timeout(std::chrono::time_point<std::chrono::steady_clock, SinceEpoch> until) noexcept
         : Milliseconds(epoch + detail::to_ticks<std::chrono::nanoseconds>(until.time_since_epoch()).count() / 1000)
+    {
+    }
+    /// Also accepts what converts to a point in time, such as a std::atomic of one.
+    template <typename T, detail::IfConverts<const T &, std::chrono::steady_clock::time_point, Timeout> = 0>
+    constexpr Timeout(const T &until) : Timeout(detail::converted<std::chrono::steady_clock::time_point>(until))
     {
     }
 
@@ -238,11 +270,60 @@ private:
 
 namespace detail {
 
-/// Frees a handle of the C interface.
-template <typename T, void (*Free)(T *)> struct Deleter {
-    void operator()(T *handle) const noexcept { Free(handle); }
+// Every file that includes a header compiles all that its functions instantiate, even if it calls none of them, unless
+// they are templates. Public functions cannot become templates, because programs take their addresses. So they use
+// Handle and CArray instead of std::unique_ptr and std::vector, and create a result at its final size. A costly helper
+// that only templates call is a template too.
+
+/// Owns a handle of the C interface. It has the layout of the std::unique_ptr that earlier versions have in its place.
+template <typename T, void (*Free)(T *)> class Handle {
+public:
+    constexpr Handle() noexcept = default;
+    explicit Handle(T *handle) noexcept : handle_(handle) {}
+    Handle(Handle &&other) noexcept : handle_(other.release()) {}
+    Handle &operator=(Handle &&other) noexcept
+    {
+        Handle(other.release()).swap(*this);
+        return *this;
+    }
+    ~Handle()
+    {
+        if (handle_ != nullptr)
+            Free(handle_);
+    }
+
+    explicit operator bool() const noexcept { return handle_ != nullptr; }
+    T *get() const noexcept { return handle_; }
+    T *release() noexcept { return replace(nullptr); }
+    void swap(Handle &other) noexcept { handle_ = other.replace(handle_); }
+
+private:
+    T *replace(T *handle) noexcept
+    {
+        T *const old = handle_;
+        handle_ = handle;
+        return old;
+    }
+
+    T *handle_ = nullptr;
 };
-template <typename T, void (*Free)(T *)> using Handle = std::unique_ptr<T, Deleter<T, Free>>;
+
+/// An array for the C interface, with room for `capacity` items. Its items never move.
+template <typename T> class CArray {
+public:
+    explicit CArray(size_t capacity) : items_(capacity == 0 ? nullptr : new T[capacity]) {}
+    CArray(const CArray &) = delete;
+    CArray &operator=(const CArray &) = delete;
+    ~CArray() { delete[] items_; }
+
+    T &add(T item) noexcept { return items_[size_++] = std::move(item); }
+    T *data() const noexcept { return items_; }
+    size_t size() const noexcept { return size_; }
+
+private:
+    T *items_;
+    size_t size_ = 0;
+};
 
 /// An object of the class T that owns `handle`. Empty for NULL.
 template <typename T, typename CType> std::optional<T> adopt(CType *handle) noexcept
@@ -281,15 +362,20 @@ template <typename T> T *error_if_forked(T *result, const void *handle, Error &e
 }
 
 /// Returns the result of `call`. If that runs out of memory, sets the error and returns an empty result.
-template <typename Call> auto catch_oom(Error &error, Call &&call, bool maybe_applied = false) noexcept
+template <typename Call>
+auto catch_oom(Error &error, Call &&call, [[maybe_unused]] bool maybe_applied = false) noexcept
 {
-    decltype(call()) result{};
     error = Error();
-    if (!try_allocating([&] { result = call(); })) {
-        result = {};
+#if GOCORE_ETCD_HAS_EXCEPTIONS
+    try {
+        return call();
+    } catch (...) {
         error = out_of_memory(maybe_applied);
+        return decltype(call()){};
     }
-    return result;
+#else
+    return call();
+#endif
 }
 
 /// A string for C. If it contains NUL, where C would take it to end, sets the error and returns NULL.

@@ -51,7 +51,8 @@ inline const char *c_name(const std::string &name, Error &error) noexcept
     return c_string(name, "invalid argument: name: must not contain NUL", error);
 }
 
-inline std::vector<Contender> contenders_of(const gocore_etcd_contender_listing *listing)
+template <typename = void>
+std::vector<Contender> contenders_of(const gocore_etcd_contender_listing *listing)
 {
     std::vector<Contender> contenders(gocore_etcd_contender_listing_len(listing));
     for (size_t index = 0; index < contenders.size(); index++) {

@@ -150,7 +150,8 @@ inline gocore_etcd_once_options to_c(const OnceOptions &options) noexcept
     return c_value;
 }
 
-inline std::vector<Job> jobs_of(const gocore_etcd_job_listing *listing)
+template <typename = void>
+std::vector<Job> jobs_of(const gocore_etcd_job_listing *listing)
 {
     std::vector<Job> jobs(gocore_etcd_job_listing_len(listing));
     for (size_t index = 0; index < jobs.size(); index++) {

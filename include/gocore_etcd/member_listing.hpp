@@ -59,7 +59,7 @@ std::vector<std::string> copy_strings(Nth nth, const gocore_etcd_member_listing 
 {
     std::vector<std::string> strings;
     while (const char *string = nth(listing, index, strings.size()))
-        strings.emplace_back(string);
+        strings.emplace_back(view(string));
     return strings;
 }
 

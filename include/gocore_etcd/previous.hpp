@@ -21,7 +21,8 @@ struct PutResult {
 namespace detail {
 
 /// Copies the C result into a PutResult, and frees `entry`.
-inline PutResult put_result(int64_t revision, gocore_etcd_kv_entry *entry, Error &error) noexcept
+template <typename = void>
+PutResult put_result(int64_t revision, gocore_etcd_kv_entry *entry, Error &error) noexcept
 {
     const Handle<gocore_etcd_kv_entry, gocore_etcd_kv_entry_free> owned(entry);
     if (error)

@@ -38,7 +38,8 @@ struct HealthCheck {
 
 namespace detail {
 
-inline bool run_check(void *function, char *why, size_t why_len) noexcept
+template <typename = void>
+bool run_check(void *function, char *why, size_t why_len) noexcept
 {
     bool passes = false;
     const Error thrown = catch_as_error(GOCORE_ETCD_STATUS_INTERNAL, /*name=*/"the check", [&] {
@@ -51,7 +52,8 @@ inline bool run_check(void *function, char *why, size_t why_len) noexcept
 }
 
 /// The options as a C struct. It owns a copy of the check's function, so it must be passed to the library.
-inline gocore_etcd_register_options to_c(const RegisterOptions &options, const HealthCheck &health)
+template <typename = void>
+gocore_etcd_register_options to_c(const RegisterOptions &options, const HealthCheck &health)
 {
     gocore_etcd_register_options c_value = GOCORE_ETCD_REGISTER_OPTIONS_INIT;
     c_value.ttl_ms = options.ttl.count();

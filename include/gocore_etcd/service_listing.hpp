@@ -27,14 +27,13 @@ namespace detail {
 /// Copies of results of the C interface.
 inline std::vector<Descriptor> descriptors_of(const gocore_etcd_instance_listing *listing)
 {
-    std::vector<Descriptor> found;
-    found.reserve(gocore_etcd_instance_listing_len(listing));
-    for (size_t n = 0; n < gocore_etcd_instance_listing_len(listing); ++n)
-        found.push_back(descriptor_of(gocore_etcd_instance_listing_instance(listing, n)));
+    std::vector<Descriptor> found(gocore_etcd_instance_listing_len(listing));
+    for (size_t n = 0; n < found.size(); ++n)
+        found[n] = descriptor_of(gocore_etcd_instance_listing_instance(listing, n));
     return found;
 }
 
-inline Instances copy_of(const gocore_etcd_instance_listing *listing)
+template <typename = void> Instances copy_of(const gocore_etcd_instance_listing *listing)
 {
     Instances found{descriptors_of(listing), gocore_etcd_instance_listing_revision(listing)};
     for (size_t n = 0; n < gocore_etcd_instance_listing_problems_len(listing); ++n) {
@@ -46,7 +45,7 @@ inline Instances copy_of(const gocore_etcd_instance_listing *listing)
     return found;
 }
 
-inline std::vector<std::string> copy_of(const gocore_etcd_service_listing *listing)
+template <typename = void> std::vector<std::string> copy_of(const gocore_etcd_service_listing *listing)
 {
     std::vector<std::string> names;
     names.reserve(gocore_etcd_service_listing_len(listing));

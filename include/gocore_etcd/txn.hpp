@@ -111,18 +111,20 @@ inline Op Op::txn(Txn inner)
 namespace detail {
 
 /// A Txn as a C struct. It borrows the strings, and sets `error` if a guard is empty.
-class GOCORE_ETCD_ABI_TAG CTxn {
+class GOCORE_ETCD_DETAIL_ABI_TAG CTxn {
 public:
-    CTxn(const Txn &txn, Error &error) : error_(error)
+    CTxn(const Txn &txn, Error &error)
+        : error_(error), compares_(txn.compares().size()), then_(txn.then_ops().size()), else_(txn.else_ops().size()),
+          ranges_(txn.then_ops().size() + txn.else_ops().size())
     {
         for (const Compare &compare : txn.compares()) {
             refuse_empty_guard(compare, error);
-            compares_.push_back(to_c(compare));
+            compares_.add(to_c(compare));
         }
         for (const Op &op : txn.then_ops())
-            then_.push_back(to_c(op));
+            then_.add(to_c(op));
         for (const Op &op : txn.else_ops())
-            else_.push_back(to_c(op));
+            else_.add(to_c(op));
         c_value_.compares = compares_.data();
         c_value_.compares_len = compares_.size();
         c_value_.then_ops = then_.data();
@@ -156,22 +158,22 @@ private:
         RevisionFilter filter;
         if (op.kind == GOCORE_ETCD_OP_GET && op.bytes.size() == sizeof filter)
             std::memcpy(static_cast<void *>(&filter), op.bytes.data(), sizeof filter);
-        c_value.range = &ranges_.emplace_back(CRange{detail::to_c(op.range, filter)}).options;
+        c_value.range = &ranges_.add(CRange{detail::to_c(op.range, filter)}).options;
         c_value.txn = op.inner ? inner_.emplace_back(*op.inner, error_).get() : nullptr;
         return c_value;
     }
 
-    // The C struct grows but has no ABI tag, so a list of it would share its code with older object files.
+    // The C struct grows but has no ABI tag, so an array of it would share its code with older object files.
     struct CRange {
         gocore_etcd_range_options options;
     };
 
     Error &error_;
     gocore_etcd_txn c_value_ = GOCORE_ETCD_TXN_INIT;
-    std::vector<gocore_etcd_compare> compares_;
-    std::vector<gocore_etcd_op> then_, else_;
-    // Lists, because pointers to their elements stay valid.
-    std::list<CRange> ranges_;
+    CArray<gocore_etcd_compare> compares_;
+    CArray<gocore_etcd_op> then_, else_;
+    CArray<CRange> ranges_;
+    // A list, because pointers to its elements stay valid.
     std::list<CTxn> inner_;
 };
 

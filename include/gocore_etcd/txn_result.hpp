@@ -35,19 +35,20 @@ struct OpResult {
 
     OpResult() = default;
     OpResult(const gocore_etcd_txn_result *result, size_t index)
-        : kind(gocore_etcd_txn_result_kind(result, index)), deleted(gocore_etcd_txn_result_deleted(result, index)),
-          txn(gocore_etcd_txn_result_txn(result, index))
+        : kind(gocore_etcd_txn_result_kind(result, index)), entries(gocore_etcd_txn_result_entries_len(result, index)),
+          deleted(gocore_etcd_txn_result_deleted(result, index)), txn(gocore_etcd_txn_result_txn(result, index))
     {
-        for (size_t n = 0; n < gocore_etcd_txn_result_entries_len(result, index); ++n)
-            entries.emplace_back(gocore_etcd_txn_result_entry(result, index, n));
+        for (size_t n = 0; n < entries.size(); ++n)
+            entries[n] = Entry(gocore_etcd_txn_result_entry(result, index, n));
     }
 };
 
 inline TxnResult::TxnResult(const gocore_etcd_txn_result *result)
-    : succeeded(gocore_etcd_txn_result_succeeded(result)), revision(gocore_etcd_txn_result_revision(result))
+    : succeeded(gocore_etcd_txn_result_succeeded(result)), revision(gocore_etcd_txn_result_revision(result)),
+      results(gocore_etcd_txn_result_len(result))
 {
-    for (size_t n = 0; n < gocore_etcd_txn_result_len(result); ++n)
-        results.emplace_back(result, n);
+    for (size_t n = 0; n < results.size(); ++n)
+        results[n] = OpResult(result, n);
 }
 
 GOCORE_ETCD_END

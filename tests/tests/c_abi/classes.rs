@@ -6,7 +6,7 @@ use std::fs;
 use gocore_etcd_tests::c::has_compiler;
 use gocore_etcd_tests::skip::skips_long_test;
 
-use crate::fixtures::{check_unless_cached, compiler, has_cplusplus, root};
+use crate::fixtures::{check_unless_cached, compiler, has_cplusplus, root, run_successfully};
 use crate::header::{assert_compiles, declarations, header};
 
 /// The parts of `gocore_etcd.hpp`, by the names with which a program may include them.
@@ -41,6 +41,28 @@ fn each_header_compiles_alone_with_and_without_exceptions() {
                 assert_compiles(compiler, dir.path(), "cpp", &alone);
             }
         }
+    });
+}
+
+/// The rule stands above `Handle` in error.hpp.
+#[test]
+fn a_program_with_one_lock_compiles_no_containers_that_it_can_do_without() {
+    if !has_cplusplus() {
+        return;
+    }
+    check_unless_cached("containers", file!(), || {
+        let mut command = compiler("g++", "c++17");
+        command.args(["-fsyntax-only", "-fdump-tree-original=stdout", "-include", "gocore_etcd.hpp"]);
+        command.arg(root().join("tests/tests/c_abi/programs/one_lock.cpp"));
+        let dump = String::from_utf8(run_successfully(command).stdout).expect("text");
+        let compiled = |name: &str| -> Vec<&str> {
+            let ours = dump.lines().filter(|line| line.starts_with(";; Function") && line.contains("gocore"));
+            ours.filter(|line| line.contains(name)).collect()
+        };
+        assert_eq!(compiled("::~unique_ptr("), [""; 0], "use detail::Handle");
+        assert_eq!(compiled("::~vector() [with _Tp = gocore_etcd_"), [""; 0], "use detail::CArray");
+        let growing = compiled("::_M_check_len(");
+        assert_eq!(growing.len(), 2, "only the conditions and operations of a Txn grow: {growing:#?}");
     });
 }
 
@@ -103,7 +125,8 @@ fn a_compiler_warns_of_each_statement_that_discards_what_it_has_acquired() {
         );
         fs::write(&source, &text).expect("written");
         let discarding = 6..6 + DISCARDS.trim().lines().count();
-        for (program, standard) in ["c++17", "c++23"].iter().flat_map(|std| [("g++", std), ("clang++", std)]) {
+        // Before version 17, clang knows C++23 only as 2b.
+        for (program, standard) in ["c++17", "c++2b"].iter().flat_map(|std| [("g++", std), ("clang++", std)]) {
             if !has_compiler(program) {
                 continue;
             }

@@ -1,7 +1,9 @@
 // Timeouts, as durations and as points in time, also if they have already passed.
 #include "check.hpp"
 
+#include <atomic>
 #include <cmath>
+#include <functional>
 #include <thread>
 
 using Clock = std::chrono::steady_clock;
@@ -46,6 +48,29 @@ static void test_huge_timeouts()
     CHECK(etcd::Timeout(Clock::time_point::max()).for_wait() == etcd::wait_forever.count());
     for (const etcd::Timeout timeout : {etcd::Timeout(std::chrono::hours::min()), etcd::Timeout(Clock::time_point::min())})
         CHECK(timeout.is_single_try());
+}
+
+/// Converts to every type, as the values of some JSON libraries do.
+struct AnyValue {
+    template <typename T> operator T() const { return T(3s); }
+};
+
+static void test_classes_that_convert_to_times()
+{
+    std::atomic<std::chrono::milliseconds> shared{2s};
+    etcd::LockOptions options{shared};
+    CHECK(options.ttl == 2s);
+    const AnyValue any;
+    CHECK((options.ttl = any) == 3s && (options.timeout = any) == 3s);
+    const etcd::Duration ttl{size_t{4000} + options.shared};
+    CHECK((options.ttl = std::cref(ttl)) == 4s && (options.ttl = shared) == 2s);
+    std::atomic<etcd::Duration> ours{ttl};
+    CHECK((options.ttl = ours) == 4s && etcd::LockOptions{ours}.ttl == 4s && etcd::Duration(ours) == 4s);
+
+    const std::atomic<Clock::time_point> deadline{Clock::now() + 1h};
+    const etcd::Timeout timeout(deadline);
+    options.timeout = std::cref(timeout);
+    CHECK(options.timeout == etcd::Timeout(deadline.load()));
 }
 
 /// The fields of options are still durations, as in earlier versions.
@@ -127,6 +152,7 @@ int main(int, char **argv)
 {
     auto client = etcd::Client::connect(config_of(argv));
     test_fields_are_durations();
+    test_classes_that_convert_to_times();
     test_huge_timeouts();
     using namespace std::chrono;
     test_max_is_no_timeout<nanoseconds, milliseconds, hours, duration<float>, duration<int32_t>, duration<uint64_t>>();
