@@ -112,6 +112,15 @@ class Stream:
         """Return a call that ends when there may be something to read."""
         return self._events.ready(seconds)
 
+    def wait(self, seconds: float | None) -> bool:
+        """Wait for at most ``seconds`` until there may be something to read. Return False if the watch was closed."""
+        with blocking(), suppress(gocore_etcd.DeadlineExceededError):
+            try:
+                run_sync(self.ready(seconds))
+            except gocore_etcd.ClosedError:
+                return False
+        return True
+
     def check_outage(self) -> float | None:
         """Warn of an outage. Return in how many seconds to check again, or None while the watch is connected."""
         if self._is_connected:
@@ -128,12 +137,8 @@ class Stream:
                 return None
             if left is not None and left <= 0:
                 raise WatchTimedOut
-            wait = min((each for each in (left, self.check_outage()) if each is not None), default=None)
-            with blocking(), suppress(gocore_etcd.DeadlineExceededError):
-                try:
-                    run_sync(self.ready(wait))
-                except gocore_etcd.ClosedError:
-                    return None
+            if not self.wait(min((each for each in (left, self.check_outage()) if each is not None), default=None)):
+                return None
         item = self.arrived.popleft()
         if isinstance(item, Exception):
             raise item

@@ -22,6 +22,9 @@ __all__ = ["Cancel", "WatchIterator", "WatchResponse", "Watches"]
 T = TypeVar("T")
 Cancel: TypeAlias = Callable[[], None]
 
+_DEFAULT_TIMEOUT = 8
+"""In seconds, as for a request."""
+
 
 class WatchIterator(Generic[T]):
     """The responses or the events of a watch. It ends when the watch is cancelled or its client is closed."""
@@ -51,6 +54,8 @@ class WatchIterator(Generic[T]):
 
 class Watches(Connected):
     """The part of a client that watches keys."""
+
+    timeout: float | None
 
     def __init__(self) -> None:
         self._watch_ids = itertools.count()
@@ -90,9 +95,12 @@ class Watches(Connected):
         """Call ``callback`` with each response of a watch, or with the exception that ends it. Return the watch's id.
 
         The callbacks of a client run on one daemon thread, in the order of the changes. What they raise is logged. Only
-        a watch that catches up can be overtaken: after a ``start_revision``, an outage, or 4,096 waiting changes.
+        a watch that catches up can be overtaken: after a ``start_revision``, an outage or 4,096 waiting changes, or for
+        about 100 ms if etcd has had a write during this call.
         """
         watch_id, stream = next(self._watch_ids), Stream(self._connection, key, *args, **options)
+        # The first update is etcd's confirmation. After a write that overtakes it, the watch would have to catch up.
+        stream.wait(self.timeout or _DEFAULT_TIMEOUT)
         self._callbacks.setdefault(os.getpid(), Callbacks()).add(watch_id, stream, callback)
         return watch_id
 

@@ -14,7 +14,7 @@ import pytest
 from gocore_etcd import TlsConfig, etcd3
 from gocore_etcd.etcd3 import _protobuf, etcdrpc, exceptions
 from gocore_etcd.testing import Etcd
-from support.helpers import enable_auth, post, request_count, reserved_port, watcher_count
+from support.helpers import Proxy, enable_auth, post, request_count, reserved_port, watcher_count
 
 
 def connect(endpoint, **options):
@@ -107,6 +107,18 @@ def test_a_callback_may_raise_call_the_client_and_cancel_its_watch(old, until, c
         assert seen.get(timeout=60) == value
     until(lambda: not any(thread.name.startswith("etcd3-watch") for thread in threading.enumerate()))
     assert caplog.text.count("the callback of a watch raised") == 2
+
+
+def test_a_new_callback_is_not_overtaken_if_writes_are_faster_than_its_watch(endpoint, old):
+    # With a single host, watches would also use the member's own address.
+    hosts = ",".join(Proxy(endpoint, delay=0.1).endpoint for _ in range(2))
+    seen = queue.Queue()
+    with etcd3.client(*f"ipv4:{hosts}".rsplit(":", 1), timeout=60) as distant:
+        for key in ("/old", "/new"):
+            distant.add_watch_callback(key, lambda response: seen.put(response.events[0].key))
+            old.put(key, "v")
+            old.put("/old", "v")
+            assert [seen.get(timeout=60) for _ in range(2)] == [key.encode(), b"/old"]
 
 
 def test_with_waits_for_the_lock_and_renews_it(endpoint, old, until):

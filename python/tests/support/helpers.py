@@ -12,6 +12,7 @@ import subprocess
 import sys
 import textwrap
 import threading
+import time
 from functools import partial
 from pathlib import Path
 
@@ -85,9 +86,10 @@ def doc_code_block(page, title):
 
 
 class Proxy:
-    """A proxy to etcd that can pause all traffic."""
+    """A proxy to etcd that can pause all traffic, and delays it by ``delay`` seconds."""
 
-    def __init__(self, endpoint):
+    def __init__(self, endpoint, delay=0):
+        self._delay = delay
         self.answers = bytearray()
         """Everything that etcd has sent."""
         host, port = endpoint.removeprefix("http://").rsplit(":", 1)
@@ -121,6 +123,8 @@ class Proxy:
         with contextlib.suppress(OSError), source, sink:
             while data := source.recv(65536):
                 self._unpaused.wait()
+                if self._delay:
+                    time.sleep(self._delay)
                 recorded += data
                 sink.sendall(data)
 
