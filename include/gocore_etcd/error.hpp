@@ -415,7 +415,14 @@ GOCORE_ETCD_END
 #include <format>
 template <typename Count, typename Char>
 struct std::formatter<gocore::etcd::BasicDuration<Count>, Char>
-    : std::formatter<std::chrono::duration<Count, std::milli>, Char> {};
+    : std::formatter<std::chrono::duration<Count, std::milli>, Char> {
+    // The inherited function of libc++ deduces the type of its argument, and refuses a derived class.
+    template <typename Context>
+    typename Context::iterator format(std::chrono::duration<Count, std::milli> duration, Context &context) const
+    {
+        return std::formatter<decltype(duration), Char>::format(duration, context);
+    }
+};
 #endif
 
 // Before version 10, fmt needs a specialization, and so its header. That is included only if the build says that it
