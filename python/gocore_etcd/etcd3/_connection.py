@@ -97,11 +97,13 @@ def _classified_by_endpoints(client: Client) -> Iterator[Client]:
 
 
 def _must_follow(given: Client, watching: Client) -> bool:
-    """Return whether only another member works. An idle client has not noticed that its host is down; watches have."""
+    """Return whether the given host is down. An idle client has not noticed that; watches have.
+
+    The other members need not work yet: they may be electing a leader, and the watching client tries the host too.
+    """
     own, other = given.status(), watching.status()
     failed = {(each["address"], each["ip"]) for each in other["endpoints"] if each["state"] != "healthy"}
-    is_down = not own["connected"] or all((each["address"], each["ip"]) in failed for each in own["endpoints"])
-    return is_down and other["connected"]
+    return not own["connected"] or all((each["address"], each["ip"]) in failed for each in own["endpoints"])
 
 
 class Connection:

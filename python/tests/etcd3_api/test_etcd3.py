@@ -265,6 +265,21 @@ def test_the_first_call_of_a_callback_follows_its_watch_to_another_member(etcd_c
             etcd_cluster.start(given)
 
 
+def test_a_call_follows_the_watches_to_members_that_have_no_leader_yet(etcd_cluster, until, caplog):
+    given, other, _ = etcd_cluster.endpoints
+    with connect(given, timeout=60) as old, ThreadPoolExecutor() as pool:
+        old.put("/k", "v")
+        old.add_watch_callback("/k", print)
+        etcd_cluster.stop(given, other)
+        try:
+            until(lambda: "no member of etcd can be reached" in caplog.text)
+            call = pool.submit(old.get, "/k")
+            etcd_cluster.start(other)
+            assert call.result()[0] == b"v"
+        finally:
+            etcd_cluster.start(given, other)
+
+
 @pytest.mark.skipif("GOCORE_ETCD_ALL" not in os.environ, reason="waits for the default timeout")
 def test_calls_without_a_timeout_fail_without_a_server():
     with reserved_port() as port, etcd3.client(*port.getsockname()) as old, ThreadPoolExecutor() as pool:
