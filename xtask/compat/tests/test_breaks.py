@@ -117,7 +117,7 @@ def test_a_break_in_c_is_found(old: Tree, new: Tree, before: str, after: str, ex
 
 
 def test_breaks_in_cpp_are_found(old: Tree, new: Tree) -> None:
-    edit(new, "include/gocore_etcd/lock.hpp", "int64_t limit = 0;", "int32_t limit = 0; int64_t added = 0;")
+    edit(new, "include/gocore_etcd/lock.hpp", "int64_t limit = 0;", "int32_t limit = 0; int64_t a, b;")
     edit(new, "include/gocore_etcd/lock.hpp", "using SharedLockOptions = LockOptions;", "")
     edit(new, "include/gocore_etcd/lock.hpp", " token() const", " fencing_token() const")
     edit(new, "include/gocore_etcd/txn_lock_guard.hpp", "lock.token()", "lock.fencing_token()")
