@@ -388,6 +388,10 @@ pub struct RegistrationChanges {
     last: Option<RegistrationState>,
 }
 
+// Released API, which the fields do not imply. This type only reads the shared state.
+impl std::panic::UnwindSafe for RegistrationChanges {}
+impl std::panic::RefUnwindSafe for RegistrationChanges {}
+
 impl RegistrationChanges {
     pub(super) fn new(shared: Arc<PublisherState>) -> Self {
         Self { shared, last: None }
