@@ -28,12 +28,13 @@ pub struct ClusterOptions {
     members: usize,
     server: ServerOptions,
     peer_delay: Duration,
+    uses_peer_proxies: bool,
 }
 
 impl ClusterOptions {
     /// A cluster of this many members with default options.
     pub fn new(members: usize) -> ClusterOptions {
-        ClusterOptions { members, server: ServerOptions::new(), peer_delay: Duration::ZERO }
+        ClusterOptions { members, server: ServerOptions::new(), peer_delay: Duration::ZERO, uses_peer_proxies: true }
     }
 
     /// Sets the options of each member.
@@ -45,6 +46,12 @@ impl ClusterOptions {
     /// Sets the delay of each message between members.
     pub fn peer_delay(mut self, delay: Duration) -> Self {
         self.peer_delay = delay;
+        self
+    }
+
+    /// Connects the members directly, for benchmarks. Delays and [`Cluster::isolate`] then have no effect.
+    pub fn without_peer_proxies(mut self) -> Self {
+        self.uses_peer_proxies = false;
         self
     }
 }
@@ -112,7 +119,7 @@ impl Cluster {
     }
 
     fn build(options: ClusterOptions, permit: SemaphorePermit<'static>) -> Cluster {
-        let ClusterOptions { members, mut server, peer_delay } = options;
+        let ClusterOptions { members, mut server, peer_delay, uses_peer_proxies } = options;
         server.timing = server.timing.or(Some(Timing::ETCD_DEFAULT));
         let pids: Vec<Arc<AtomicU32>> = (0..members).map(|_| Arc::default()).collect();
         let ports: Vec<Ports> = (0..members).map(|_| Ports::reserve()).collect();
@@ -122,14 +129,18 @@ impl Cluster {
         };
         let peers: Vec<Proxy> = ports.iter().map(start_peer_proxy).collect();
         let name = |i: usize| format!("m{i}");
-        let name_and_url = |(i, proxy): (usize, &Proxy)| format!("{}=http://{}", name(i), proxy.address());
-        let initial_cluster = peers.iter().enumerate().map(name_and_url).collect::<Vec<_>>().join(",");
+        let peer_addresses: Vec<_> = match uses_peer_proxies {
+            true => peers.iter().map(Proxy::address).collect(),
+            false => ports.iter().map(|ports| ports.peer.address()).collect(),
+        };
+        let name_and_url = |i: usize| format!("{}=http://{}", name(i), peer_addresses[i]);
+        let initial_cluster = (0..members).map(name_and_url).collect::<Vec<_>>().join(",");
         let member = |(i, (ports, peers)): (usize, (Ports, Proxy))| {
             let clients = Proxy::start(ports.client.address());
             let membership = Membership {
                 name: name(i),
                 initial_cluster: initial_cluster.clone(),
-                peer_address: peers.address(),
+                peer_address: peer_addresses[i],
                 client_address: clients.address(),
             };
             let server = Server::new(server.clone(), membership, ports, pids[i].clone());

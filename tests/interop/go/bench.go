@@ -3,6 +3,8 @@ package main
 import (
 	"bufio"
 	"context"
+	"crypto/tls"
+	"crypto/x509"
 	"encoding/json"
 	"fmt"
 	"os"
@@ -32,10 +34,10 @@ type bench struct {
 	saves      int
 }
 
-// runBench is `agent bench PREFIX ENDPOINT`: for each line `OPERATION N` on stdin, it runs the operation N times and
+// runBench is `agent bench PREFIX ENDPOINTS`: for each line `OPERATION N` on stdin, it runs the operation N times and
 // prints how many nanoseconds each call took, as a JSON array.
-func runBench(prefix, endpoint string) {
-	client, err := etcd.New(context.Background(), etcd.Config{Endpoints: []string{endpoint}, Prefix: prefix})
+func runBench(prefix, endpoints string) {
+	client, err := etcd.New(context.Background(), benchConfig(prefix, endpoints))
 	must(err)
 	b := bench{client: client, events: events{changed: sync.NewCond(&sync.Mutex{})}}
 	lines := bufio.NewScanner(os.Stdin)
@@ -45,6 +47,17 @@ func runBench(prefix, endpoint string) {
 		must(err)
 		must(json.NewEncoder(os.Stdout).Encode(b.measure(context.Background(), operation, count)))
 	}
+}
+
+// benchConfig reads the variables of xtask/bench/src/go/deployment.rs.
+func benchConfig(prefix, endpoints string) etcd.Config {
+	options := etcd.Config{Endpoints: strings.Split(endpoints, ","), Prefix: prefix}
+	if caFile := os.Getenv("BENCH_CA_FILE"); caFile != "" {
+		options.TLS = &tls.Config{RootCAs: x509.NewCertPool()}
+		options.TLS.RootCAs.AppendCertsFromPEM(mustValue(os.ReadFile(caFile)))
+		options.Username, options.Password = os.Getenv("BENCH_USER"), os.Getenv("BENCH_PASSWORD")
+	}
+	return options
 }
 
 func (b *bench) measure(ctx context.Context, operation string, count int) []int64 {

@@ -18,6 +18,7 @@
 #include <string.h>
 
 #define CONCURRENT_GETS 32
+#define MAX_ENDPOINTS 7
 #define MAX_SAMPLES 1000000
 #define PICKS_PER_BATCH 1000
 
@@ -198,21 +199,36 @@ static void events(size_t number)
     fflush(stdout);
 }
 
-int main(int argc, char **argv)
+/* `list` has commas between the endpoints. The variables are those of src/go/deployment.rs. */
+static void connect_client(char *list, const char *prefix)
 {
     gocore_etcd_client_config config = GOCORE_ETCD_CLIENT_CONFIG_INIT;
+    gocore_etcd_tls_config tls = GOCORE_ETCD_TLS_CONFIG_INIT;
     gocore_etcd_error *err;
+    const char *endpoints[MAX_ENDPOINTS], *next;
+    for (next = strtok(list, ","); next != NULL && config.endpoints_len < MAX_ENDPOINTS; next = strtok(NULL, ","))
+        endpoints[config.endpoints_len++] = next;
+    config.endpoints = endpoints;
+    config.prefix = prefix;
+    tls.ca_file = getenv("BENCH_CA_FILE");
+    if (tls.ca_file != NULL) {
+        config.tls = &tls;
+        config.username = getenv("BENCH_USER");
+        config.password = getenv("BENCH_PASSWORD");
+    }
+    gocore_etcd_client_connect(&config, &client, &err);
+    check(err);
+}
+
+int main(int argc, char **argv)
+{
     char line[64], what[16];
     long long number;
     if (argc != 2 && argc != 3)
         return 2;
     is_beside_go = argc == 3;
-    config.prefix = argv[2];
     snprintf(key, sizeof key, "%s/key", is_beside_go ? argv[2] : "/bench");
-    config.endpoints = (const char *const *)&argv[1];
-    config.endpoints_len = 1;
-    gocore_etcd_client_connect(&config, &client, &err);
-    check(err);
+    connect_client(argv[1], argv[2]);
     while (fgets(line, sizeof line, stdin) != NULL) {
         number = 0;
         if (sscanf(line, "%15s %lld", what, &number) < 1)
@@ -236,6 +252,7 @@ int main(int argc, char **argv)
         }
     }
     gocore_etcd_service_view_free(view);
+    gocore_etcd_error *err = NULL;
     gocore_etcd_client_close(client, 5000, &err);
     gocore_etcd_error_free(err);
     gocore_etcd_client_free(client);

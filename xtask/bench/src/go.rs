@@ -1,11 +1,13 @@
-//! `cargo xtask bench --go`: compares this library with the Go package `go-core/etcd`, in turns, on one server.
+//! `cargo xtask bench --go`: compares this library with the Go package `go-core/etcd`, in turns, on one cluster.
 //!
+//! - [`deployment`]: the cluster, and how the processes reach it
 //! - [`rows`]: the measured operations, how often each runs, and our targets
 //! - [`ours`]: the process that uses this library; `tests/interop/go/bench.go` is the one that uses the Go package,
 //!   and `clients/worker.c` the one that uses the C library
 //! - [`process`]: the processor time and memory of the two processes
 //! - [`table`]: formats the results for a terminal and for `docs/performance.md`
 
+mod deployment;
 mod ours;
 mod process;
 pub(crate) mod rows;
@@ -18,13 +20,14 @@ use std::time::Duration;
 
 use anyhow::{Result, anyhow, bail};
 use etcd_client::{Client as PlainClient, Txn, TxnOp};
-use gocore_etcd_tests::{Etcd, Server, ServerOptions, go};
+use gocore_etcd_tests::{Etcd, go};
 use tokio::task::JoinSet;
 
 use super::build;
 use super::options::GoOptions;
 use super::work::VALUE;
 use super::worker::Worker;
+use deployment::Deployment;
 use rows::{Kind, ROWS, Row, registration_rounds};
 use table::{Line, Table};
 
@@ -46,8 +49,8 @@ impl GoOptions {
 }
 
 /// Runs this process as the one that uses our library.
-pub(crate) async fn run_worker(prefix: &str, endpoint: &str) -> Result<()> {
-    ours::run(prefix, endpoint).await
+pub(crate) async fn run_worker(prefix: &str, endpoints: &str) -> Result<()> {
+    ours::run(deployment::client_config(endpoints)?.prefix(prefix)).await
 }
 
 /// `library` replaces the C library that this would build.
@@ -59,18 +62,16 @@ pub(crate) async fn run(options: &GoOptions, library: Option<&Path>) -> Result<(
     let go_program = go::agent()?;
     let rows: Vec<_> = ROWS.iter().filter(|row| options.selects(row)).collect();
     let c = rows.iter().any(|row| row.is_in_c()).then(|| build::c("worker", library)).transpose()?;
-    // With fsync and etcd's default timing, as users run it.
-    let server = Server::start(ServerOptions::new().default_etcd_timing().flag("--unsafe-no-fsync=false")).await;
-    let endpoint = server.endpoint();
-    let plain = PlainClient::connect([endpoint.as_str()], None).await?;
+    let deployment = Deployment::start(options).await;
+    let plain = deployment.plain_client().await;
 
     for (prefixes, instances) in [(PREFIXES, 10_000), (PREFIXES_IN_C, 0)] {
         for prefix in prefixes {
             prepare(&plain, prefix, instances).await?;
         }
     }
-    let programs = Programs { ours: env::current_exe()?, c, go: go_program, endpoint };
-    let table = Table::new(etcd, options.rounds, options.markdown);
+    let programs = Programs { ours: env::current_exe()?, c, go: go_program, deployment };
+    let table = Table::new(etcd, options);
     // Each row is printed when it is ready, so that a failure loses no other row.
     print!("{}", table.head());
     let mut workers = programs.start()?;
@@ -97,26 +98,28 @@ struct Programs {
     /// None if no row in C is selected.
     c: Option<PathBuf>,
     go: PathBuf,
-    endpoint: String,
+    deployment: Deployment,
 }
 
 impl Programs {
     fn start(&self) -> Result<[Worker; 2]> {
-        let mut ours = Command::new(&self.ours);
-        ours.args(["--worker", PREFIXES[0], &self.endpoint]);
-        Ok([Worker::start("ours", ours)?, self.start_go(PREFIXES[1])?])
+        let ours = self.start_one("ours", &self.ours, &["--worker", PREFIXES[0], &self.deployment.endpoints()])?;
+        Ok([ours, self.start_go(PREFIXES[1])?])
     }
 
     fn start_in_c(&self, program: &Path) -> Result<[Worker; 2]> {
-        let mut c = Command::new(program);
-        c.args([&self.endpoint, PREFIXES_IN_C[0]]);
-        Ok([Worker::start("C", c)?, self.start_go(PREFIXES_IN_C[1])?])
+        let c = self.start_one("C", program, &[&self.deployment.endpoints(), PREFIXES_IN_C[0]])?;
+        Ok([c, self.start_go(PREFIXES_IN_C[1])?])
     }
 
     fn start_go(&self, prefix: &str) -> Result<Worker> {
-        let mut go = Command::new(&self.go);
-        go.args(["bench", prefix, &self.endpoint]);
-        Worker::start("the Go package", go)
+        self.start_one("the Go package", &self.go, &["bench", prefix, &self.deployment.endpoints()])
+    }
+
+    fn start_one(&self, name: &'static str, program: &Path, arguments: &[&str]) -> Result<Worker> {
+        let mut command = Command::new(program);
+        self.deployment.add_credentials(command.args(arguments));
+        Worker::start(name, command)
     }
 }
 

@@ -49,10 +49,10 @@ fn main() -> ExitCode {
 }
 
 fn run(options: &Options) -> Result<()> {
-    if let [prefix, endpoint] = &options.worker[..] {
+    if let [prefix, endpoints] = &options.worker[..] {
         // The runtime that `#[tokio::main]` creates.
         let runtime = Builder::new_multi_thread().enable_all().build()?;
-        return runtime.block_on(go::run_worker(prefix, endpoint));
+        return runtime.block_on(go::run_worker(prefix, endpoints));
     }
     if options.compares_with_go {
         return runtime()?.block_on(go::run(&options.go, options.library.as_deref()));

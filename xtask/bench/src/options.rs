@@ -26,13 +26,13 @@ pub(crate) struct Options {
     /// Measure C with this libgocore_etcd.so, instead of building one
     #[arg(long, value_name = "FILE")]
     pub(crate) library: Option<PathBuf>,
-    /// Run only the comparison with the Go package, in turns on one server
+    /// Run only the comparison with the Go package, in turns on one cluster
     #[arg(long = "go", id = "go", conflicts_with_all = ["seconds", "json", "core_only", "surfaces_only"])]
     pub(crate) compares_with_go: bool,
     #[command(flatten)]
     pub(crate) go: GoOptions,
     /// Run as the process that uses this library in the comparison with the Go package
-    #[arg(long, hide = true, num_args = 2, value_names = ["PREFIX", "ENDPOINT"])]
+    #[arg(long, hide = true, num_args = 2, value_names = ["PREFIX", "ENDPOINTS"])]
     pub(crate) worker: Vec<String>,
 }
 
@@ -45,6 +45,12 @@ pub(crate) struct GoOptions {
     /// With --go: only these rows
     #[arg(long, value_delimiter = ',', value_parser = clap::builder::PossibleValuesParser::new(ROWS.iter().map(|row| row.name)))]
     pub(crate) rows: Vec<String>,
+    /// With --go: connect with TLS, as a user with a password
+    #[arg(long)]
+    pub(crate) tls: bool,
+    /// With --go: how many members the cluster has. Each client gets all their endpoints
+    #[arg(long, default_value_t = 1, value_parser = clap::value_parser!(u8).range(1..=7))]
+    pub(crate) members: u8,
     /// With --go: print the table of docs/performance.md
     #[arg(long)]
     pub(crate) markdown: bool,

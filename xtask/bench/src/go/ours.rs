@@ -30,8 +30,8 @@ struct Bench {
 
 /// For each line `OPERATION N` on the standard input, runs the operation N times and prints how many nanoseconds each
 /// call took, as a JSON array.
-pub(super) async fn run(prefix: &str, endpoint: &str) -> Result<()> {
-    let client = Client::connect(ClientConfig::new([endpoint]).prefix(prefix)).await?;
+pub(super) async fn run(config: ClientConfig) -> Result<()> {
+    let client = Client::connect(config).await?;
     let mut bench = Bench { client, registered: Vec::new(), watch: None, sources: HashMap::new(), saves: 0 };
     // Do not block while reading, because leases are renewed in the meantime.
     let mut lines = BufReader::new(stdin()).lines();

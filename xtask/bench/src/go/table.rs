@@ -7,6 +7,7 @@ use std::thread;
 use gocore_etcd_tests::Etcd;
 
 use super::rows::{Metric, Row, Unit, registration_rounds};
+use crate::options::GoOptions;
 
 /// Formats the results for a terminal, with our targets, or for `docs/performance.md`.
 pub(super) struct Table {
@@ -72,13 +73,16 @@ impl Line {
 }
 
 impl Table {
-    pub(super) fn new(etcd: &Etcd, rounds: usize, markdown: bool) -> Table {
+    pub(super) fn new(etcd: &Etcd, options: &GoOptions) -> Table {
+        let &GoOptions { rounds, markdown, members, tls, .. } = options;
+        let members = if members == 1 { "one member".to_owned() } else { format!("{members} members") };
+        let security = if tls { ", TLS and a password" } else { "" };
         let cpus = fs::read_to_string("/proc/cpuinfo").unwrap_or_default();
         let model = cpus.lines().find_map(|line| line.strip_prefix("model name")?.split_once(": "));
         let model = model.map_or("unknown", |(_, model)| model);
         let cores = thread::available_parallelism().map_or(1, usize::from);
         let environment = format!(
-            "etcd {} with fsync, one member on the same machine; {cores} cores ({model});\n\
+            "etcd {} with fsync{security}, {members} on the same machine; {cores} cores ({model});\n\
              medians of {rounds} rounds ({} for registrations)",
             etcd.version,
             registration_rounds(rounds)

@@ -1,0 +1,65 @@
+//! The etcd on which both sides are measured, and how their processes reach it.
+
+use std::env;
+use std::process::Command;
+use std::sync::Arc;
+use std::time::Duration;
+
+use anyhow::Result;
+use gocore_etcd_core::{ClientConfig, TlsConfig};
+use gocore_etcd_tests::{Auth, Cluster, ClusterOptions, Pki, ServerOptions};
+
+use crate::options::GoOptions;
+
+// The processes in Go and C read these variables too. All are set, or none.
+const CA_FILE: &str = "BENCH_CA_FILE";
+const USER: &str = "BENCH_USER";
+const PASSWORD: &str = "BENCH_PASSWORD";
+
+/// etcd's default.
+const TOKEN_TTL: Duration = Duration::from_secs(300);
+
+pub(super) struct Deployment {
+    cluster: Cluster,
+    pki: Option<Arc<Pki>>,
+}
+
+impl Deployment {
+    /// Starts the members with fsync and etcd's default timing, as users run them.
+    pub(super) async fn start(options: &GoOptions) -> Deployment {
+        let pki = options.tls.then(Pki::new);
+        let mut server = ServerOptions::new().flag("--unsafe-no-fsync=false");
+        if let Some(pki) = &pki {
+            server = server.tls(pki).auth(Auth::simple(TOKEN_TTL).prefix("/"));
+        }
+        let cluster = ClusterOptions::new(options.members.into()).server(server).without_peer_proxies();
+        Deployment { cluster: Cluster::start_with(cluster).await, pki }
+    }
+
+    /// The endpoints of all members, with commas between them.
+    pub(super) fn endpoints(&self) -> String {
+        self.cluster.direct_endpoints().join(",")
+    }
+
+    /// A client of the leader, with all permissions.
+    pub(super) async fn plain_client(&self) -> etcd_client::Client {
+        self.cluster.client(self.cluster.leader().await).await
+    }
+
+    /// Passes the certificate authority and the user to a process.
+    pub(super) fn add_credentials(&self, command: &mut Command) {
+        match self.pki.as_ref().zip(self.cluster.auth()) {
+            Some((pki, auth)) => {
+                command.env(CA_FILE, &pki.ca.cert_file).env(USER, &auth.user).env(PASSWORD, &auth.password)
+            }
+            None => command.env_remove(CA_FILE),
+        };
+    }
+}
+
+/// The options of a process that was given [`Deployment::endpoints`] and the credentials.
+pub(super) fn client_config(endpoints: &str) -> Result<ClientConfig> {
+    let config = ClientConfig::new(endpoints.split(','));
+    let Some(ca_file) = env::var_os(CA_FILE) else { return Ok(config) };
+    Ok(config.tls(TlsConfig::new().ca(std::fs::read(ca_file)?)).user(env::var(USER)?, env::var(PASSWORD)?))
+}
