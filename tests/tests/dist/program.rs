@@ -23,7 +23,8 @@ fn assert_runs_under_lock(user: &UserMachine, mut program: Command) {
 fn bash_completes(user: &UserMachine, prefix: &Path) {
     let script = prefix.join("share/bash-completion/completions/gocore-etcd");
     let shell_code = "PATH=$1:$PATH; . \"$2\"; COMP_WORDS=(gocore-etcd serv) COMP_CWORD=1; \
-                      _gocore__etcd gocore-etcd serv gocore-etcd; echo \"${COMPREPLY[@]}\"";
+                      function=$(complete -p gocore-etcd | sed 's/.*-F //; s/ .*//'); \
+                      $function gocore-etcd serv gocore-etcd; echo \"${COMPREPLY[@]}\"";
     let mut bash = user.command("bash");
     let output = run_checked(bash.args(["-c", shell_code, "bash"]).arg(prefix.join("bin")).arg(script));
     assert_eq!(output.stdout, b"services\n", "{output:?}");

@@ -19,6 +19,10 @@ static thread_local int fails_at = -1;
 }
 [[gnu::noinline]] void operator delete(void *memory) noexcept { std::free(memory); }
 [[gnu::noinline]] void operator delete(void *memory, std::size_t) noexcept { std::free(memory); }
+// AddressSanitizer's operators for arrays would not call those above.
+[[gnu::noinline]] void *operator new[](std::size_t size) { return operator new(size); }
+[[gnu::noinline]] void operator delete[](void *memory) noexcept { std::free(memory); }
+[[gnu::noinline]] void operator delete[](void *memory, std::size_t) noexcept { std::free(memory); }
 
 /// Repeats the call and lets its first allocation fail, then its second, and so on until none fails. Returns the number
 /// of its allocations. Create its arguments before, so that their allocations are not counted.
