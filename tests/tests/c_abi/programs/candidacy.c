@@ -22,8 +22,16 @@ static gocore_etcd_candidacy *start_candidacy(gocore_etcd_client *client, const 
 
 static void wait_until_second_in_queue(const gocore_etcd_candidacy *candidacy)
 {
-    while (gocore_etcd_candidacy_place(candidacy) != 1)
+    const time_t deadline = time(NULL) + 120;
+    while (gocore_etcd_candidacy_place(candidacy) != 1) {
+        if (time(NULL) > deadline) {
+            fprintf(stderr, "not second, but state %d and place %d, after %d and %d callbacks\n",
+                    (int)gocore_etcd_candidacy_state(candidacy), (int)gocore_etcd_candidacy_place(candidacy),
+                    one.called, two.called);
+            exit(1);
+        }
         usleep(1000);
+    }
     CHECK(gocore_etcd_candidacy_state(candidacy) == GOCORE_ETCD_CANDIDACY_WAITING);
     CHECK(gocore_etcd_candidacy_leadership(candidacy) == NULL && !gocore_etcd_candidacy_is_leader(candidacy));
 }
