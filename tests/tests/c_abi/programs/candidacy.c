@@ -15,8 +15,12 @@ static void on_state(void *user_data, int32_t state, uint64_t place, int64_t tok
 static gocore_etcd_candidacy *start_candidacy(gocore_etcd_client *client, const char *key, struct record *record)
 {
     gocore_etcd_candidacy *candidacy;
+    gocore_etcd_election_options options = GOCORE_ETCD_ELECTION_OPTIONS_INIT;
+    /* Under memcheck on a busy machine, the default TTL can pass, which changes the order of the candidates. */
+    options.ttl_ms = 300000;
     record_init(record);
-    EXPECT(OK, gocore_etcd_election_candidacy(client, key, "stands", NULL, on_state, record, on_free, &candidacy, &err));
+    EXPECT(OK, gocore_etcd_election_candidacy(client, key, "stands", &options, on_state, record, on_free, &candidacy,
+                                              &err));
     return candidacy;
 }
 
