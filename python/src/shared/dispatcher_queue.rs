@@ -60,9 +60,9 @@ impl Queue {
     }
 
     /// Waits for at least one answer and takes all, each with its waiter's number. None once the queue is closed and
-    /// empty.
-    fn take(&self, py: Python<'_>) -> Option<Vec<(u64, Answer)>> {
-        py.detach(|| self.answers.take(Duration::MAX))
+    /// empty. With `nanos`, it returns an empty list after that time.
+    fn take(&self, py: Python<'_>, nanos: Option<u64>) -> Option<Vec<(u64, Answer)>> {
+        py.detach(|| self.answers.take(nanos.map_or(Duration::MAX, Duration::from_nanos)))
     }
 
     /// To be called when the program exits: from now on, threads that wait for their own answers never return.

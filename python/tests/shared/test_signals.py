@@ -10,7 +10,7 @@ import time
 import pytest
 
 from gocore_etcd import EtcdError, MalformedError
-from gocore_etcd._internal.shared import threads
+from gocore_etcd._internal.shared import call, threads
 from support.helpers import RUN_SLOW_TESTS
 
 INTERRUPT_ROUNDS = 30 if RUN_SLOW_TESTS else 12
@@ -97,6 +97,25 @@ def test_ctrl_c_at_any_moment_leaks_no_lock(client, other_client):
             time.sleep(30)  # until the signal comes
         timer.join()
     other_client.lock("k", timeout=60).unlock()
+
+
+def test_ctrl_c_just_after_a_long_wait_was_answered_leaks_no_lock(client, other_client, until):
+    held = other_client.lock("k")
+
+    def interrupted_wait(waiter):
+        patch.undo()
+        held.unlock()
+        waiter.wait()
+        # The references are the waiter's and the argument.
+        until(lambda: sys.getrefcount(waiter.answer) == 2, "the dispatcher has dropped the answer")
+        raise KeyboardInterrupt
+
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(call.LockWaiter, "wait", interrupted_wait)
+        with pytest.raises(KeyboardInterrupt):
+            client.lock("k")
+    # A single wait, because the answers to repeated reads could wake the dispatcher.
+    other_client.lock("k", timeout=20).unlock()
 
 
 def test_a_signal_handler_can_make_calls(client):

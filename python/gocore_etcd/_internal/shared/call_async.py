@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING, Any, TypeVar
 
 from gocore_etcd._internal.shared import dispatch
 from gocore_etcd._internal.shared.call import convert_answer
-from gocore_etcd._internal.shared.threads import IS_FREE_THREADED
+from gocore_etcd._internal.shared.threads import IS_FREE_THREADED, WAKE_INTERVAL
 from gocore_etcd._native import Inbox
 
 if TYPE_CHECKING:
@@ -26,9 +26,6 @@ if TYPE_CHECKING:
     from gocore_etcd._native import Answer, Operation
 
 T = TypeVar("T")
-
-WAKE_INTERVAL = 1.0
-"""How often an event loop of free-threaded Python is woken, in seconds."""
 
 
 def _wake_regularly(loop: AbstractEventLoop) -> None:

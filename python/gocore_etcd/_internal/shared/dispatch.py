@@ -18,6 +18,7 @@ from typing import TYPE_CHECKING, Protocol
 
 from gocore_etcd._errors import ClosedError, WrongContextError
 from gocore_etcd._internal.shared import log
+from gocore_etcd._internal.shared.threads import IS_FREE_THREADED, WAKE_INTERVAL
 from gocore_etcd._native import Queue
 
 if TYPE_CHECKING:
@@ -147,7 +148,8 @@ def run(state: State) -> None:
 
 def _deliver(state: State) -> bool:
     # A separate function, so that an answer that was not taken is released now, not when the next one arrives.
-    answers = state.queue.take()
+    # Without the GIL, an answer that an interrupted waiter has dropped is released only when this thread runs.
+    answers = state.queue.take(int(WAKE_INTERVAL * 1e9) if IS_FREE_THREADED else None)
     if answers is None:
         return False
     for number, answer in answers:

@@ -22,6 +22,7 @@ if TYPE_CHECKING:
 
 __all__ = [
     "IS_FREE_THREADED",
+    "WAKE_INTERVAL",
     "Empty",
     "OneShotEvent",
     "RLock",
@@ -124,6 +125,10 @@ def start(target: Callable[[], object], name: str) -> Thread:
     # the handlers of all other callers.
     Context().run(thread.start)
     return thread
+
+
+WAKE_INTERVAL: Final = 1.0
+"""How often the dispatcher and the event loops of free-threaded Python are woken, in seconds; see `disown`."""
 
 
 def disown(*objects: object) -> None:
