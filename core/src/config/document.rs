@@ -142,7 +142,8 @@ impl Document {
         Path::get(path, &self.root, Matching::Case)
     }
 
-    /// Every leaf (scalar, list or empty map), by its lower-case dotted path.
+    /// Every leaf (scalar, list or empty map), by its lower-case dotted path. Each path repeats the names of its
+    /// parents, so the result can be much larger than [`Document::nested`].
     pub fn flat(&self) -> Map {
         leaves_unchecked(&self.root)
     }
