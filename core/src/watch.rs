@@ -191,12 +191,11 @@ impl Watches {
 
     async fn watch_until_gone(&self, cursor: Cursor, key: &[u8], created: Option<i64>) {
         let mut watch = self.watch_key(key, cursor);
-        let mut was_connected = false;
         loop {
             match watch.next().await {
                 // A restore removes the key without an event. The watch misses that if the store has passed its
                 // revision again.
-                Update::Connected(true) if std::mem::replace(&mut was_connected, true) => watch.add_snapshot(),
+                Update::Connected(true) => watch.add_snapshot_after_outage(),
                 update if update.shows_key_gone(created) => return,
                 _ => {}
             }

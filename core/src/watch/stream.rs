@@ -170,6 +170,13 @@ impl Task {
         let transport = self.transport.clone();
         let WatchStream { requests: sender, mut responses } =
             Box::pin(self.open(first, placement, &mut requests, &mut ids)).await?;
+        if self.is_down {
+            // The outage also counts for watches that were added since the last attempt failed.
+            while let Ok(command) = self.commands.try_recv() {
+                self.apply(command).into_iter().for_each(|request| requests.push(request));
+            }
+            self.watches.values().for_each(Subscription::record_outage);
+        }
         let mut member_checked_at = SuspendAwareInstant::now();
         let mut member_check = pin!(silence::check_member(&transport, placement, self.doubts_member));
         let mut stalled = pin!(placement.wait_until_endpoint_stalls());

@@ -1,6 +1,7 @@
 //! One watch, as its stream sees it: what to ask the server for, and what its responses mean for the consumer.
 
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use super::buffer::Buffer;
@@ -218,8 +219,13 @@ impl Subscription {
         self.buffer.interrupt(Interruption::Failed(self.cursor.clone(), PendingRead::none()));
     }
 
+    pub(super) fn record_outage(&self) {
+        self.buffer.target.had_outage.store(true, Ordering::Relaxed);
+    }
+
     pub(super) fn set_connected(&mut self, connected: bool) {
         if !connected {
+            self.record_outage();
             self.cursor.expect_no_lag();
         }
         self.buffer.set_disconnected_since((!connected).then(SuspendAwareInstant::now));

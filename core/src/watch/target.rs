@@ -1,5 +1,6 @@
 //! What a watch watches, and whether its state is current.
 
+use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 
 use super::staleness::Staleness;
@@ -28,6 +29,8 @@ pub(super) struct Target {
     pub(super) delivery: Delivery,
     pub(super) staleness: Staleness,
     pub(super) metrics: WatchMetrics,
+    /// Whether the watch has waited for etcd to come back, also before it was first connected. Its consumer resets this.
+    pub(super) had_outage: AtomicBool,
 }
 
 impl Target {
@@ -39,7 +42,15 @@ impl Target {
         staleness: Staleness,
         metrics: WatchMetrics,
     ) -> Self {
-        Self { key: range.key, end: range.end, prev_kv, delivery, staleness, metrics }
+        Self {
+            key: range.key,
+            end: range.end,
+            prev_kv,
+            delivery,
+            staleness,
+            metrics,
+            had_outage: AtomicBool::new(false),
+        }
     }
 
     pub(super) fn range(&self) -> Range {

@@ -19,6 +19,14 @@ async fn acquire_when_available(kind: Kind, client: &Client, key: &str) -> Owner
     eventually(WAIT_TIMEOUT, &format!("{kind:?} {key} is free"), acquire).await
 }
 
+async fn restart_and_pass_the_old_revision(server: &mut Server) {
+    server.restart().await;
+    let other = client_of(server).await;
+    for _ in 0..20 {
+        other.kv().put("/other", "").await.expect("put");
+    }
+}
+
 async fn assert_lost(owned: &Ownership) {
     assert!(timeout(WAIT_TIMEOUT, owned.wait_and_check_lost()).await.expect("it is noticed"), "not released");
     assert!(!owned.is_held());
@@ -94,14 +102,30 @@ async fn a_restore_is_noticed_after_the_store_has_passed_the_old_revision() {
 
         proxy.reset_and_refuse_connections();
         server.restore(backup);
-        server.restart().await;
-        let other = client_of(&server).await;
-        for _ in 0..20 {
-            other.kv().put("/other", "").await.expect("put");
-        }
+        restart_and_pass_the_old_revision(&mut server).await;
         proxy.end_fault();
         assert_lost(&lost).await;
         assert_eq!(acquisition_result(waiter).await.expect_err("its key is gone").kind(), ErrorKind::Lost);
+        kept.release().await.expect("still held");
+    }
+}
+
+#[tokio::test]
+async fn a_restore_is_noticed_by_an_owner_that_was_cut_off_before_its_watch_began() {
+    for kind in KINDS {
+        let mut server = Server::plain().await;
+        let proxy = Proxy::start(server.address());
+        let client = client_with_short_timeout(&proxy, WAIT_TIMEOUT).await;
+        let kept = kind.acquire(&client, "kept", TTL).await.expect("free");
+        let backup = server.back_up();
+        server.restart().await;
+        let lost = acquire_when_available(kind, &client, "lost").await;
+
+        proxy.reset_and_refuse_connections();
+        server.restore(backup);
+        restart_and_pass_the_old_revision(&mut server).await;
+        proxy.end_fault();
+        assert_lost(&lost).await;
         kept.release().await.expect("still held");
     }
 }
