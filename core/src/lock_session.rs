@@ -68,10 +68,9 @@ impl State {
     /// Waits until the record is gone, which means that the lease has ended.
     async fn record_gone(&self, watches: &Watches) {
         let mut record = watches.changes_after(self.record_key.as_bytes(), self.record_revision);
-        let mut was_connected = false;
         loop {
             match record.next().await {
-                Update::Connected(true) if std::mem::replace(&mut was_connected, true) => self.reconnected.notify_one(),
+                Update::Connected(true) if record.take_outage() => self.reconnected.notify_one(),
                 // Only a delete counts, whatever the create revision. That revision is unknown, because the put
                 // may have been sent twice.
                 update if update.shows_key_gone(None) => return,

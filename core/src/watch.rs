@@ -195,7 +195,7 @@ impl Watches {
             match watch.next().await {
                 // A restore removes the key without an event. The watch misses that if the store has passed its
                 // revision again.
-                Update::Connected(true) => watch.add_snapshot_after_outage(),
+                Update::Connected(true) if watch.take_outage() => watch.add_snapshot(),
                 update if update.shows_key_gone(created) => return,
                 _ => {}
             }

@@ -224,11 +224,14 @@ impl Watch {
         self.target.staleness.snapshot_needed();
     }
 
-    /// Makes a snapshot the next update if there was an outage since the last call. The changes after it follow.
-    pub(super) fn add_snapshot_after_outage(&mut self) {
-        if self.target.had_outage.swap(false, Ordering::Relaxed) {
-            (self.has_gap, self.is_recovering) = (true, true);
-        }
+    /// Whether there was an outage since the last call, also one before the watch was first connected.
+    pub(crate) fn take_outage(&self) -> bool {
+        self.target.had_outage.swap(false, Ordering::Relaxed)
+    }
+
+    /// Makes a snapshot the next update. The changes after it follow.
+    pub(super) fn add_snapshot(&mut self) {
+        (self.has_gap, self.is_recovering) = (true, true);
     }
 
     /// Whether the next update may be a snapshot. It may have been read long ago.
