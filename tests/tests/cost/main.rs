@@ -11,6 +11,7 @@ mod config;
 mod discovery;
 mod kv;
 mod meter;
+mod reconnect;
 mod registry;
 mod relay;
 mod shared;

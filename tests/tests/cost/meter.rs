@@ -2,7 +2,7 @@
 
 use gocore_etcd_core::Client;
 use gocore_etcd_tests::fixtures::{WAIT_TIMEOUT, client};
-use gocore_etcd_tests::{Metrics, Server, eventually};
+use gocore_etcd_tests::{Metrics, Proxy, Server, eventually};
 
 use crate::relay::{Relay, Requests};
 
@@ -25,6 +25,11 @@ impl MeteredServer {
         client([self.relay.address.to_string()]).await
     }
 
+    /// A proxy for faults. The requests through it are counted.
+    pub(crate) fn proxy(&self) -> Proxy {
+        Proxy::start(self.relay.address)
+    }
+
     pub(crate) async fn metrics(&self) -> Metrics {
         self.etcd.metrics().await
     }
@@ -38,6 +43,12 @@ impl MeteredServer {
     pub(crate) async fn until_requests(&self, count: u64) {
         eventually(WAIT_TIMEOUT, &format!("{count} requests"), async || (self.relay.total() >= count).then_some(()))
             .await;
+    }
+
+    /// Waits until the current measurement has at least this many requests of one method.
+    pub(crate) async fn until_requests_of(&self, method: &str, count: u64) {
+        let is_reached = async || (self.relay.total_of(method) >= count).then_some(());
+        eventually(WAIT_TIMEOUT, &format!("{count} requests of {method}"), is_reached).await;
     }
 
     /// How many events etcd has sent to its watchers.

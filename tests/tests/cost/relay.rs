@@ -58,6 +58,10 @@ impl Relay {
         self.counts.lock().expect("no panic").requests.values().sum()
     }
 
+    pub(crate) fn total_of(&self, method: &str) -> u64 {
+        self.counts.lock().expect("no panic").requests.get(method).copied().unwrap_or(0)
+    }
+
     fn count(&self, method: &str, message: &Bytes) {
         let mut counts = self.counts.lock().expect("no panic");
         let is_probe = message.windows(PROBE_KEY.len()).any(|it| it == PROBE_KEY) && !message.ends_with(COUNT_ONLY);

@@ -1,0 +1,33 @@
+//! The cost of a lost connection.
+
+use std::time::Duration;
+
+use gocore_etcd_tests::fixtures::{client, client_of};
+
+use crate::TTL;
+use crate::meter::MeteredServer;
+
+#[tokio::test]
+async fn reconnecting_costs_one_request_for_each_session_and_each_owned_or_awaited_key() {
+    let server = MeteredServer::start().await;
+    let proxy = server.proxy();
+    let (client, other) = (client([proxy.endpoint()]).await, client_of(&server.etcd).await);
+    let _foreign = other.lock("awaited", TTL).await.expect("lock");
+    let lock = client.lock("k", TTL).await.expect("lock");
+    let leadership = client.campaign("k", "me", TTL).await.expect("campaign");
+    let waiter = tokio::spawn(async move { client.lock("awaited", TTL).await });
+    // The records of two sessions, the keys of three owners, and the waiter's predecessor.
+    server.until_watchers(6).await;
+
+    let cost = server.measure(async || {
+        proxy.drop_connections();
+        server.until_requests_of("Range", 3).await;
+        server.until_requests_of("LeaseTimeToLive", 1).await;
+        // A fixed sleep, because nothing more may happen.
+        tokio::time::sleep(Duration::from_millis(300)).await;
+    });
+    let (mut requests, proposals) = cost.await;
+    requests.retain(|method, _| !matches!(method.as_str(), "Status" | "Watch" | "LeaseKeepAlive"));
+    assert_eq!((requests, proposals), ([("LeaseTimeToLive".to_owned(), 1), ("Range".to_owned(), 3)].into(), 0));
+    assert!(lock.is_held() && leadership.is_leader() && !waiter.is_finished());
+}
