@@ -19,14 +19,6 @@ async fn acquire_when_available(kind: Kind, client: &Client, key: &str) -> Owner
     eventually(WAIT_TIMEOUT, &format!("{kind:?} {key} is free"), acquire).await
 }
 
-async fn restart_and_pass_the_old_revision(server: &mut Server) {
-    server.restart().await;
-    let other = client_of(server).await;
-    for _ in 0..20 {
-        other.kv().put("/other", "").await.expect("put");
-    }
-}
-
 async fn assert_lost(owned: &Ownership) {
     assert!(timeout(WAIT_TIMEOUT, owned.wait_and_check_lost()).await.expect("it is noticed"), "not released");
     assert!(!owned.is_held());
@@ -88,30 +80,22 @@ async fn after_a_restore_only_what_the_backup_has_and_was_not_released_is_held()
 
 #[tokio::test]
 async fn a_restore_is_noticed_after_the_store_has_passed_the_old_revision() {
-    for kind in KINDS {
-        let mut server = Server::plain().await;
-        let proxy = Proxy::start(server.address());
-        let client = client_with_short_timeout(&proxy, WAIT_TIMEOUT).await;
-        let kept = kind.acquire(&client, "kept", TTL).await.expect("free");
-        let backup = server.back_up();
-        server.restart().await;
-        let lost = acquire_when_available(kind, &client, "lost").await;
-        let waiter = kind.spawn_acquire(&client, "lost", TTL);
-        // The session's record, the keys of two owners, and the waiter's predecessor.
-        wait_for_watch_count(&server, 4).await;
-
-        proxy.reset_and_refuse_connections();
-        server.restore(backup);
-        restart_and_pass_the_old_revision(&mut server).await;
-        proxy.end_fault();
-        assert_lost(&lost).await;
-        assert_eq!(acquisition_result(waiter).await.expect_err("its key is gone").kind(), ErrorKind::Lost);
-        kept.release().await.expect("still held");
-    }
+    assert_restore_is_noticed(CutOff::WhileWatching).await;
 }
 
 #[tokio::test]
 async fn a_restore_is_noticed_by_an_owner_that_was_cut_off_before_its_watch_began() {
+    assert_restore_is_noticed(CutOff::RightAfterAcquiring).await;
+}
+
+#[derive(Clone, Copy, PartialEq)]
+enum CutOff {
+    WhileWatching,
+    RightAfterAcquiring,
+}
+
+/// The client stays cut off until the restored store has passed its old revision.
+async fn assert_restore_is_noticed(cut_off: CutOff) {
     for kind in KINDS {
         let mut server = Server::plain().await;
         let proxy = Proxy::start(server.address());
@@ -120,12 +104,25 @@ async fn a_restore_is_noticed_by_an_owner_that_was_cut_off_before_its_watch_bega
         let backup = server.back_up();
         server.restart().await;
         let lost = acquire_when_available(kind, &client, "lost").await;
+        let mut waiter = None;
+        if cut_off == CutOff::WhileWatching {
+            waiter = Some(kind.spawn_acquire(&client, "lost", TTL));
+            // The session's record, the keys of two owners, and the waiter's predecessor.
+            wait_for_watch_count(&server, 4).await;
+        }
 
         proxy.reset_and_refuse_connections();
         server.restore(backup);
-        restart_and_pass_the_old_revision(&mut server).await;
+        server.restart().await;
+        let other = client_of(&server).await;
+        for _ in 0..20 {
+            other.kv().put("/other", "").await.expect("put");
+        }
         proxy.end_fault();
         assert_lost(&lost).await;
+        if let Some(waiter) = waiter {
+            assert_eq!(acquisition_result(waiter).await.expect_err("its key is gone").kind(), ErrorKind::Lost);
+        }
         kept.release().await.expect("still held");
     }
 }
