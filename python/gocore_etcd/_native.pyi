@@ -534,7 +534,10 @@ class Document:
         """
 
     def flat(self) -> dict[str, Any]:
-        """Return every leaf (a scalar, a list or an empty dict) by its lower-case dotted path, in a new dict."""
+        """Return every leaf (a scalar, a list or an empty dict) by its lower-case dotted path, in a new dict.
+
+        Each path repeats the names of its parents, so the result can be much larger than the document.
+        """
 
     def nested(self) -> dict[str, Any]:
         """Return the document as a new tree of dicts."""

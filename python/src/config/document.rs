@@ -58,6 +58,8 @@ impl Document {
     }
 
     /// Return every leaf (a scalar, a list or an empty dict) by its lower-case dotted path, in a new dict.
+    ///
+    /// Each path repeats the names of its parents, so the result can be much larger than the document.
     fn flat<'py>(&self, py: Python<'py>) -> PyResult<Bound<'py, PyDict>> {
         values::to_dict(py, &self.0.flat())
     }
