@@ -20,10 +20,15 @@ use rustls::pki_types::{
 use rustls::server::ParsedCertificate;
 use rustls::{CertificateError, DigitallySignedStruct, Error, RootCertStore, SignatureScheme};
 
+#[allow(deprecated, reason = "ring has no post-quantum key exchange; a program that needs one installs its provider")]
+fn ring_provider() -> CryptoProvider {
+    ring::default_provider()
+}
+
 /// Returns the crypto provider that the program has installed, or else ring. Adds support for P-521 to either.
 pub(super) fn provider() -> Arc<CryptoProvider> {
     static INSTALLED: OnceLock<Arc<CryptoProvider>> = OnceLock::new();
-    static RING: LazyLock<Arc<CryptoProvider>> = LazyLock::new(|| with_p521(ring::default_provider()));
+    static RING: LazyLock<Arc<CryptoProvider>> = LazyLock::new(|| with_p521(ring_provider()));
     match CryptoProvider::get_default() {
         // A program can install a default provider only once, so the result can be cached.
         Some(installed) => INSTALLED.get_or_init(|| with_p521(CryptoProvider::clone(installed))).clone(),
@@ -164,7 +169,7 @@ mod tests {
         let supported_schemes = || provider().signature_verification_algorithms.supported_schemes();
         assert!(supported_schemes().contains(&SignatureScheme::ECDSA_NISTP521_SHA512));
         // The other tests of this process use it too, and do not notice.
-        let _ = ring::default_provider().install_default();
+        let _ = ring_provider().install_default();
         assert!(supported_schemes().contains(&SignatureScheme::ECDSA_NISTP521_SHA512));
     }
 }
