@@ -81,10 +81,9 @@ impl Client {
     ///   and none reports the old one. Addresses that have never answered do not count. All locks, leaderships and
     ///   leases are then lost, instances are registered again, and watches report a snapshot.
     ///
-    /// Each new connection for reads and writes first asks for the id: one request, or two if etcd has users, and no
-    /// Raft proposal. Watches and renewals change no key, so the id in their first response is checked instead. Before
-    /// its first lease, a client with a password also reads the list of members, which shows whether it is connected to
-    /// etcd's gRPC proxy.
+    /// Each new connection for reads and writes first asks for the id: usually one request, and no Raft proposal.
+    /// Watches and renewals change no key, so the id in their first response is checked instead. A client with a
+    /// password also reads the list of members, which shows whether it is connected to etcd's gRPC proxy.
     ///
     /// # Errors
     /// - InvalidArgument: `config` is invalid; the message lists every problem with its field's name.

@@ -34,17 +34,19 @@ pub(crate) struct Method {
     pub(crate) path: &'static str,
     /// The maximum size of a response in bytes.
     pub(crate) max_response: usize,
+    /// Whether the user has encoded the request, so that it is unknown what it does.
+    pub(crate) is_raw: bool,
 }
 
 impl Method {
     /// A method with short responses.
     const fn new(path: &'static str) -> Self {
-        Self { path, max_response: 4 << 20 }
+        Self { path, max_response: 4 << 20, is_raw: false }
     }
 
     /// A method whose responses contain keys and values.
     const fn with_large_response(path: &'static str) -> Self {
-        Self { path, max_response: MAX_RESPONSE_BYTES }
+        Self { path, max_response: MAX_RESPONSE_BYTES, is_raw: false }
     }
 }
 

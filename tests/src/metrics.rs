@@ -43,6 +43,13 @@ impl Metrics {
         requests
     }
 
+    /// The methods with calls that have ended with another code than OK, each with that code.
+    pub fn failed_requests(&self) -> Vec<(&str, &str)> {
+        let ended = self.samples_of("grpc_server_handled_total").filter(|(_, count)| *count != 0.0);
+        let ended = ended.filter_map(|(labels, _)| label(labels, "grpc_method").zip(label(labels, "grpc_code")));
+        ended.filter(|(_, code)| *code != "OK").collect()
+    }
+
     /// The number of calls of one method that the server has started.
     pub fn requests_of(&self, method: &str) -> u64 {
         self.requests().get(method).copied().unwrap_or(0)

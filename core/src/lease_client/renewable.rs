@@ -26,8 +26,8 @@ const TRIAL_TIMEOUT: Duration = Duration::from_secs(3);
 pub(super) struct RenewalCheck(OnceCell<bool>);
 
 impl RenewalCheck {
-    /// Checks that leases can be renewed. A client with a password sends one request for this, before its first lease.
-    /// Behind the proxy, it also tries a renewal.
+    /// Checks that leases can be renewed. A client with a password sends one request for this, usually when it
+    /// connects. Behind the proxy, it also tries a renewal.
     ///
     /// # Errors
     /// `Unsupported` if leases cannot be renewed. Otherwise the errors of any request.
@@ -45,6 +45,9 @@ impl RenewalCheck {
 }
 
 async fn is_renewable(kv_client: &KvClient) -> Result<bool> {
+    if kv_client.transport().is_known_not_grpc_proxy() {
+        return Ok(true);
+    }
     match kv_client.call(&MemberListRequest { linearizable: false }, &[], CallKind::Read).await {
         // The proxy answers this itself, without naming a cluster.
         Ok(list) if list.header.as_ref().is_none_or(|header| header.cluster_id == 0) => {}

@@ -38,7 +38,7 @@ const PROXY_PAUSE: Duration = Duration::from_millis(50);
 
 /// Why a stream that has not failed is no longer served.
 enum StreamEnd {
-    /// It has nothing left to renew.
+    /// It has nothing left to renew, or the next renewals need a new stream.
     Finished,
     Silent,
 }
@@ -172,6 +172,9 @@ impl KeepAliveTask {
             self.expire(now);
             if self.renewals.is_silent(now) {
                 return Ok(StreamEnd::Silent);
+            }
+            if !self.renewals.has_in_flight() && stream.has_outdated_jwt() {
+                break;
             }
             while let Some(id) = self.renewals.next_to_send(now) {
                 // The queue has room for all renewals that may be in flight. If it is full, the stream is dead, and

@@ -35,6 +35,9 @@ pub(super) struct AttemptTarget {
     pub(super) endpoint: Arc<Endpoint>,
     pub(super) connection: Connection,
     pub(super) token: TokenVersion,
+    pub(super) has_jwt: bool,
+    /// The raft term that the client knew when the attempt began.
+    pub(super) term: u64,
     /// Whether it went without a token although there is a user.
     pub(super) lacks_token: bool,
     /// [`Endpoint::connection_replacements`] before the attempt took its connection.
@@ -98,6 +101,10 @@ impl Attempt {
         if endpoint.connections().connection(class).is_same(&connection) {
             endpoint.replace_connection(class);
         }
+    }
+
+    pub(super) fn is_silent(&self) -> bool {
+        self.is_silent.load(Ordering::Relaxed)
     }
 
     /// Call this for each complete response.

@@ -1,11 +1,13 @@
 //! Logs the user in. This file decides when the client asks etcd for a token; `token.rs` holds it.
 //!
-//! The client logs in before its first request, and when etcd refuses the token. `token_upkeep.rs` has the other
-//! occasions. If a fleet logs in at once, etcd answers all late, and still checks the passwords of those that have given
+//! The client logs in before its first request, before one with an expired JWT, and when etcd refuses the token.
+//! `token_upkeep.rs` has the other occasions.
+//!
+//! If a fleet logs in at once, etcd answers all late, and still checks the passwords of those that have given
 //! up. So a login that was sent has no timeout.
 //!
-//! Every request of the program carries the token. Requests that only ask whether a member answers, and to which
-//! cluster it belongs, carry none, so that their result does not depend on it.
+//! Every request of the program carries the token. Probes, and requests that ask to which cluster a member
+//! belongs, carry none, so that their result does not depend on it.
 
 use std::time::Duration;
 

@@ -2,11 +2,9 @@
 
 use std::error::Error as StdError;
 
-use bytes::BytesMut;
 use etcd_client::proto::PbResponseHeader;
 use prost::Message;
 use prost::encoding::decode_varint;
-use tonic::Status;
 use tower::BoxError;
 
 use super::cluster_vote::UNKNOWN_CLUSTER;
@@ -35,37 +33,32 @@ pub(super) struct TemporaryRefusal(String);
 /// Queries which cluster `connection` reaches. Needs no user, no quorum and no proposal.
 ///
 /// Costs one request. Since 3.6, etcd with authentication refuses a status request without a user. An empty transaction
-/// then follows, which needs no permission.
+/// needs no permission, so it follows then, or comes first if the client `has_password`.
 ///
 /// # Errors
-/// [`TemporaryRefusal`], or the error of the connection. If the request is refused permanently, the id is unknown.
-pub(super) async fn fetch(connection: &Connection) -> Result<u64, BoxError> {
-    Ok(from_encoded_response(&any_response(connection).await?))
+/// [`TemporaryRefusal`], or the error of the connection. If the request is refused permanently, the ids are 0.
+pub(super) async fn fetch(connection: &Connection, has_password: bool) -> Result<PbResponseHeader, BoxError> {
+    for sends_txn in [has_password, !has_password] {
+        let response = match sends_txn {
+            true => connection.call(None, &TxnRequest::default(), MAX_RESPONSE).await,
+            false => connection.call(None, &StatusRequest {}, MAX_RESPONSE).await,
+        };
+        match response {
+            Ok(response) => return Ok(header_of(&response)),
+            Err(status) if status.source().is_some() => return Err(status.into()),
+            Err(status) if error_class::classify(&status).action == RetryAction::Retry => {
+                return Err(TemporaryRefusal(status.message().to_owned()).into());
+            }
+            Err(_) => {}
+        }
+    }
+    Ok(PbResponseHeader::default())
 }
 
-/// As [`fetch`], with the id of the member. An unknown id is 0.
-pub(super) async fn fetch_header(connection: &Connection) -> Result<PbResponseHeader, BoxError> {
-    #[derive(Message)]
-    struct Response {
-        #[prost(message, optional, tag = "1")]
-        header: Option<PbResponseHeader>,
-    }
-    Ok(Response::decode(any_response(connection).await?)?.header.unwrap_or_default())
-}
-
-/// An encoded response of the server. Empty if it refuses the requests permanently.
-async fn any_response(connection: &Connection) -> Result<BytesMut, BoxError> {
-    let is_temporary = |status: &Status| error_class::classify(status).action == RetryAction::Retry;
-    let response = match connection.call(None, &StatusRequest {}, MAX_RESPONSE).await {
-        Err(status) if !is_temporary(&status) => connection.call(None, &TxnRequest::default(), MAX_RESPONSE).await,
-        response => response,
-    };
-    match response {
-        Ok(response) => Ok(response),
-        Err(status) if status.source().is_some() => Err(status.into()),
-        Err(status) if is_temporary(&status) => Err(TemporaryRefusal(status.message().to_owned()).into()),
-        Err(_) => Ok(BytesMut::new()),
-    }
+/// The header of an encoded response. Its fields are 0 if there is none.
+pub(super) fn header_of(response: &[u8]) -> PbResponseHeader {
+    let header = response.strip_prefix(&[HEADER]).map(PbResponseHeader::decode_length_delimited);
+    header.and_then(Result::ok).unwrap_or_default()
 }
 
 /// The cluster id in an encoded response.

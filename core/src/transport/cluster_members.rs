@@ -155,8 +155,9 @@ impl Transport {
         let (mut addresses, new): (HashSet<_>, _) = advertised.addresses.keys().cloned().partition(is_known);
         for address in new.into_iter().filter(|_| advertised.can_be_verified()) {
             if let Ok(target) = self.0.connection_settings.target(&address) {
+                let has_password = self.has_user();
                 responses.spawn(async move {
-                    let ids = deadline.run_within(ids_at(&address, &target)).await;
+                    let ids = deadline.run_within(ids_at(&address, &target, has_password)).await;
                     (address, ids)
                 });
             }
@@ -191,8 +192,8 @@ impl Transport {
 }
 
 /// The ids of the member that answers first at an address of the host; None without a response.
-async fn ids_at(address: &Address, target: &Target) -> Option<PbResponseHeader> {
-    let ask = |connection| Box::pin(async move { cluster_id::fetch_header(&connection).await });
+async fn ids_at(address: &Address, target: &Target, has_password: bool) -> Option<PbResponseHeader> {
+    let ask = |connection| Box::pin(async move { cluster_id::fetch(&connection, has_password).await });
     Some(select_ok(connections_to_host(address, target).await.ok()?.into_iter().map(ask)).await.ok()?.0)
 }
 

@@ -1,16 +1,22 @@
 //! Connecting: builds the transport and checks, within the dial timeout, that etcd answers and accepts the user.
 //!
 //! All endpoints are probed at once, and one healthy endpoint is enough. An endpoint that does not respond causes a
-//! delay of half a second, and only if its cluster id could change which cluster most endpoints belong to. Then the
-//! user is authenticated. A final read with the user's permissions reveals any other refusal, and etcd's version is
-//! queried beside it. A lazy client does the same in the background and repeats it until it succeeds.
+//! delay of half a second, and only if its cluster id could change which cluster most endpoints belong to. The user
+//! logs in beside the probes, as soon as a connection is known to reach that cluster. A final read with the user's
+//! permissions reveals any other refusal, and the other questions to etcd are sent beside it. A lazy client does the
+//! same in the background and repeats it until it succeeds.
 
+use std::pin::pin;
 use std::sync::atomic::AtomicU32;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
+use futures_util::StreamExt;
+use futures_util::stream::FuturesUnordered;
+
 use super::handle::{Inner, Transport};
 use super::health::HealthState;
+use super::http2::connection::Connection;
 use super::http2::target::ConnectionSettings;
 use super::picker::Picker;
 use super::retry::Call;
@@ -89,6 +95,7 @@ impl Transport {
             next_id: AtomicU32::new(0),
             uses_tls,
             server_features: OnceLock::new(),
+            started_at_grpc_proxy: OnceLock::new(),
             token_renewal_timeout: config.request_timeout.max(MIN_TOKEN_TIMEOUT),
             tasks: tasks.clone(),
         }));
@@ -115,10 +122,32 @@ impl Transport {
     /// Waits for a healthy endpoint, authenticates the user, and checks with a read that etcd accepts requests.
     async fn verify(&self, dial_timeout: Duration) -> Result<()> {
         let deadline = Deadline::after(dial_timeout);
-        self.wait_for_healthy_endpoint(dial_timeout, deadline).await?;
+        let mut healthy = pin!(self.wait_for_healthy_endpoint(dial_timeout, deadline));
+        tokio::select! {
+            biased;
+            healthy = &mut healthy => healthy?,
+            Some(logged_in) = Box::pin(self.log_in_once_connected(deadline)), if self.has_user() => healthy.await.and(logged_in)?,
+        }
         self.log_in(OP, deadline).await?;
-        let version = Box::pin(self.query_server_version(deadline.min(Deadline::after(VERSION_TIMEOUT))));
-        tokio::join!(self.read_probe_key(deadline), version).0
+        let optional = deadline.min(Deadline::after(VERSION_TIMEOUT));
+        let version = Box::pin(self.query_server_version(optional));
+        // The first lease of a user would otherwise wait for this answer.
+        let proxy = Box::pin(async {
+            if self.needs_token()
+                && let Ok(is_proxy) = self.is_grpc_proxy(optional).await
+            {
+                self.0.started_at_grpc_proxy.get_or_init(|| is_proxy);
+            }
+        });
+        tokio::join!(self.read_probe_key(deadline), version, proxy).0
+    }
+
+    /// Logs in as soon as a connection has passed the check of its cluster. None if none does at the first attempt.
+    async fn log_in_once_connected(&self, deadline: Deadline) -> Option<Result<()>> {
+        let connections: Vec<_> = self.endpoints().iter().map(|endpoint| endpoint.unary()).collect();
+        let mut connecting: FuturesUnordered<_> = connections.iter().map(Connection::establish).collect();
+        while connecting.next().await?.is_err() {}
+        Some(self.log_in(OP, deadline).await)
     }
 
     /// If no endpoint is healthy, adds the failures of the endpoints to a timeout error as its cause.
@@ -148,10 +177,10 @@ impl Transport {
     ///
     /// # Cancel safety
     /// Safe.
-    pub(crate) async fn is_grpc_proxy(&self, deadline: Deadline) -> bool {
+    pub(crate) async fn is_grpc_proxy(&self, deadline: Deadline) -> Result<bool> {
         let call = Call { op: OP, key: &[], deadline, kind: CallKind::Read, sent: None };
         let list = self.call(call, &MemberListRequest { linearizable: false }).await;
-        list.is_ok_and(|list| list.header.is_none_or(|header| header.cluster_id == 0))
+        list.map(|list| list.header.is_none_or(|header| header.cluster_id == 0))
     }
 
     async fn read_probe_key(&self, deadline: Deadline) -> Result<()> {
@@ -160,7 +189,11 @@ impl Transport {
         match self.call(call, &RangeRequest { key: key.clone(), ..RangeRequest::default() }).await {
             // `PermissionDenied` also proves that the server knows the user, who may have permissions to other keys.
             Err(error) if error.kind() != ErrorKind::PermissionDenied => Err(error),
-            _ => Ok(()),
+            Err(_) => Ok(()),
+            Ok(_) => {
+                self.record_readable_key(key);
+                Ok(())
+            }
         }
     }
 

@@ -19,7 +19,7 @@ impl Connector {
     pub(super) fn connection(&self, class: TrafficClass) -> Connection {
         match class {
             TrafficClass::Unary => Connection::with_admission_check(&self.target, &self.admission),
-            TrafficClass::Watch | TrafficClass::KeepAlive => Connection::new(&self.target),
+            TrafficClass::Watch | TrafficClass::RawWatch | TrafficClass::KeepAlive => Connection::new(&self.target),
         }
     }
 }
@@ -28,6 +28,7 @@ impl Connector {
 pub(super) struct ConnectionSet {
     unary: Connection,
     watch: Connection,
+    raw_watch: Connection,
     keep_alive: Connection,
     /// Cancelled when these connections are abandoned. Every task that waits for a response on them must then stop
     /// waiting.
@@ -39,6 +40,7 @@ impl ConnectionSet {
         Self {
             unary: connector.connection(TrafficClass::Unary),
             watch: connector.connection(TrafficClass::Watch),
+            raw_watch: connector.connection(TrafficClass::RawWatch),
             keep_alive: connector.connection(TrafficClass::KeepAlive),
             abandoned: CancellationToken::new(),
         }
@@ -50,6 +52,7 @@ impl ConnectionSet {
         Self {
             unary: choose(TrafficClass::Unary),
             watch: choose(TrafficClass::Watch),
+            raw_watch: choose(TrafficClass::RawWatch),
             keep_alive: choose(TrafficClass::KeepAlive),
             abandoned: self.abandoned.clone(),
         }
@@ -59,6 +62,7 @@ impl ConnectionSet {
         match class {
             TrafficClass::Unary => self.unary.clone(),
             TrafficClass::Watch => self.watch.clone(),
+            TrafficClass::RawWatch => self.raw_watch.clone(),
             TrafficClass::KeepAlive => self.keep_alive.clone(),
         }
     }

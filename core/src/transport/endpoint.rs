@@ -10,10 +10,13 @@ use arc_swap::ArcSwap;
 use tokio::sync::Notify;
 use tokio_util::sync::CancellationToken;
 
+pub(super) use self::checks::CheckReason;
+use self::checks::Checks;
+use self::sharing::Sharing;
 use super::cluster_id;
 use super::connection_set::{ConnectionSet, Connector};
 use super::health::{EndpointId, Failover, Health, HealthSignal, HealthState, Verdict};
-use super::http2::connection::AdmissionCheck;
+use super::http2::connection::{AdmissionCheck, Connection};
 use super::http2::failure;
 use super::http2::target::{GrpcProxyFlag, Location, Target};
 use super::our_cluster::WrongCluster;
@@ -24,6 +27,9 @@ use crate::client_config::Address;
 use crate::monitoring::EndpointStatus;
 use crate::sync::locked;
 use crate::time::{MAX_TIMER_DELAY, SuspendAwareInstant};
+
+mod checks;
+mod sharing;
 
 /// Why a probe failed.
 #[derive(Clone)]
@@ -43,7 +49,11 @@ pub(super) struct Endpoint {
     replacements: AtomicU32,
     /// Wakes the probe task when the time of the next probe has changed.
     wake: Notify,
+    checks: Checks,
+    sharing: Sharing,
     has_answered: AtomicBool,
+    /// Whether a refused certificate was logged since the endpoint last recovered.
+    has_logged_refusal: AtomicBool,
     /// The cause of the last failed probe.
     failure: Mutex<Option<Failure>>,
     removed: CancellationToken,
@@ -66,7 +76,10 @@ impl Endpoint {
             connector,
             shared,
             wake: Notify::new(),
+            checks: Checks::default(),
+            sharing: Sharing::default(),
             has_answered: AtomicBool::new(false),
+            has_logged_refusal: AtomicBool::new(false),
             failure: Mutex::new(None),
             removed: CancellationToken::new(),
         })
@@ -106,6 +119,11 @@ impl Endpoint {
     /// The connections to use for new requests.
     pub(super) fn connections(&self) -> Arc<ConnectionSet> {
         self.connections.load_full()
+    }
+
+    /// The connection for unary requests.
+    pub(super) fn unary(&self) -> Connection {
+        self.connections.load().connection(TrafficClass::Unary)
     }
 
     /// How often the connection for unary requests was overtaken: by a new one, or by another endpoint.
@@ -155,7 +173,12 @@ impl Endpoint {
 
     /// Records what a request observed. Cheap, and never blocks.
     pub(super) fn report(&self, signal: HealthSignal) {
-        self.update_health("no connection", |health| health.report(self.id, signal, SuspendAwareInstant::now()));
+        self.report_failure(signal, "");
+    }
+
+    /// As [`report`](Self::report), with the cause for the log.
+    pub(super) fn report_failure(&self, signal: HealthSignal, cause: &str) {
+        self.update_health(cause, |health| health.report(self.id, signal, SuspendAwareInstant::now()));
     }
 
     /// Gives the next request of `class` a new connection, which a load balancer may pass to another member. Requests
@@ -203,6 +226,8 @@ impl Endpoint {
                 () = epoch.ended() => {}
                 () = self.probe_when_due() => {}
                 () = self.fail_over_when_overtaken() => {}
+                () = self.check_when_requested() => {}
+                () = self.stop_sharing_when_busy() => {}
             }
             // The connections may still reach the cluster that was replaced.
             self.disconnect();
@@ -251,7 +276,7 @@ impl Endpoint {
 
     async fn probe(&self, prober: &mut Prober<'_>) {
         let timeout = self.shared.health().probe_timeout(self.id);
-        let connection = self.connections().connection(TrafficClass::Unary);
+        let connection = self.unary();
         let started = SuspendAwareInstant::now();
         let ProbeResult { verdict, cause, is_permanent, replacement, has_overtaken, .. } =
             prober.run(connection, timeout).await;
@@ -291,7 +316,14 @@ impl Endpoint {
         if due != was_due {
             self.wake.notify_one();
         }
+        let is_new_refusal = self.address.is_tls()
+            && failure::is_refused_handshake(why)
+            && !self.has_logged_refusal.swap(true, Ordering::Relaxed);
         if (before == HealthState::Down) == (state == HealthState::Down) {
+            // Older connections may still work, and the first failure may have been only a "broken pipe".
+            if is_new_refusal {
+                tracing::warn!(endpoint = %self, why, "the TLS handshake of a new connection is refused");
+            }
             return;
         }
         if state == HealthState::Down {
@@ -299,6 +331,7 @@ impl Endpoint {
         }
         self.shared.monitor.metrics().record_endpoint_change(self.address.to_string(), state.name());
         if state == HealthState::Healthy {
+            self.has_logged_refusal.store(false, Ordering::Relaxed);
             tracing::info!(endpoint = %self, "an endpoint works again and is used");
         } else if self.resolved_ip().is_some() && !self.has_answered.load(Ordering::Relaxed) {
             // Many names have an address at which etcd does not listen, such as `::1` for `localhost`.
@@ -333,7 +366,8 @@ fn admission_check(id: EndpointId, address: &Address, shared: &Arc<SharedState>)
         let context = Arc::clone(&context);
         Box::pin(async move {
             let (address, shared, warned_of) = &*context;
-            let admitted = shared.cluster.admit(id.0, cluster_id::fetch(&connection).await?).await;
+            let header = cluster_id::fetch(&connection, shared.tokens.has_user()).await?;
+            let admitted = shared.cluster.admit(id.0, header.cluster_id).await;
             if let Err(wrong @ WrongCluster::Other { found, .. }) = &admitted
                 && warned_of.swap(*found, Ordering::Relaxed) != *found
             {

@@ -26,6 +26,8 @@ pub(super) struct Inner {
     pub(super) next_id: AtomicU32,
     pub(super) uses_tls: bool,
     pub(super) server_features: OnceLock<ServerFeatures>,
+    /// Whether etcd's gRPC proxy has answered when the client connected. Only a client with a password asks.
+    pub(super) started_at_grpc_proxy: OnceLock<bool>,
     /// How long a login may try to reach an endpoint, and how long callers without a deadline wait for it.
     pub(super) token_renewal_timeout: Duration,
     pub(super) tasks: Tasks,
@@ -41,6 +43,19 @@ impl Transport {
     /// Whether there is a user with a password, and etcd has not said that authentication is disabled.
     pub(crate) fn needs_token(&self) -> bool {
         self.has_user() && !self.0.router.shared.tokens.current().is_disabled()
+    }
+
+    /// Whether connecting has shown that the endpoint is not etcd's gRPC proxy.
+    pub(crate) fn is_known_not_grpc_proxy(&self) -> bool {
+        self.0.started_at_grpc_proxy.get() == Some(&false)
+    }
+
+    /// Records that etcd lets the user read a key. Routine checks use the first such key.
+    pub(crate) fn record_readable_key(&self, key: &[u8]) {
+        let known = &self.0.router.shared.readable_key;
+        if known.load().is_none() && !key.is_empty() {
+            known.store(Some(Arc::new(key.to_vec())));
+        }
     }
 
     /// Why no endpoint can be used at the moment, with the cause for each. None if one can, or if that is not known

@@ -15,8 +15,8 @@ use self::endpoint_health::EndpointHealth;
 use self::events::Answer;
 pub(super) use self::events::{EndpointId, Failover, HealthSignal, HealthState, Verdict};
 use super::timing::{
-    COPY_PAUSE, COPY_PAUSE_ROUND_TRIPS, IDLE_CONNECTION_TIMEOUT, MAX_LOGIN_PAUSE, MAX_PROBE_TIMEOUT, MAX_SLOWNESS,
-    MIN_LOGIN_PAUSE, MIN_PROBE_TIMEOUT, OVERTAKE_FACTOR, QUICK_ROUND_TRIP, REQUEST_AVOIDANCE, STREAM_AVOIDANCE,
+    COPY_PAUSE, COPY_PAUSE_ROUND_TRIPS, MAX_LOGIN_PAUSE, MAX_PROBE_TIMEOUT, MAX_SLOWNESS, MIN_LOGIN_PAUSE,
+    MIN_PROBE_TIMEOUT, OVERTAKE_FACTOR, QUICK_ROUND_TRIP, REQUEST_AVOIDANCE, SILENCE_TIMEOUT, STREAM_AVOIDANCE,
     doubled,
 };
 use super::token::TokenVersion;
@@ -124,9 +124,17 @@ impl Health {
         self.endpoints.entry(id).and_modify(|endpoint| endpoint.report(signal, now));
     }
 
-    /// Records a response to a unary request.
-    pub(super) fn record_response(&mut self, id: EndpointId, now: SuspendAwareInstant) {
-        self.endpoints.entry(id).and_modify(|endpoint| endpoint.responded_at = Some(now));
+    /// Records that a proxy has passed some requests to a member that answers, and others to one that does not.
+    pub(super) fn record_lost_request(&mut self, id: EndpointId, now: SuspendAwareInstant) {
+        self.endpoints.entry(id).and_modify(|endpoint| endpoint.lost_request_at = Some(now));
+    }
+
+    /// Whether a snapshot that was considered lost `times` times before is so again. The pause doubles, so that one
+    /// that is also large gets its time.
+    pub(super) fn is_probably_lost(&self, request: SlowRequest, times: u32, now: SuspendAwareInstant) -> bool {
+        let lost_at = self.endpoints.get(&request.endpoint).and_then(|endpoint| endpoint.lost_request_at);
+        lost_at.is_some_and(|at| now < at.plus(REQUEST_AVOIDANCE))
+            && now.duration_since(request.silent_since) >= doubled(SILENCE_TIMEOUT, times, Duration::MAX)
     }
 
     pub(super) fn record_refused_token(&mut self, id: EndpointId, token: TokenVersion) {
@@ -242,12 +250,6 @@ impl Health {
             false => endpoint.request_silent_at.filter(|at| now < at.plus(REQUEST_AVOIDANCE)),
         };
         Rank { state: endpoint.state, silent_at, refuses_token: endpoint.refused_token == Some(token) }
-    }
-
-    /// Whether a unary request would find an open connection there.
-    pub(super) fn has_responded_lately(&self, id: EndpointId, now: SuspendAwareInstant) -> bool {
-        let responded_at = self.endpoints.get(&id).and_then(|endpoint| endpoint.responded_at);
-        responded_at.is_some_and(|at| now < at.plus(IDLE_CONNECTION_TIMEOUT + self.slowness))
     }
 }
 

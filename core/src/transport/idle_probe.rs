@@ -1,32 +1,33 @@
-//! Probes the endpoints of a client that receives nothing from etcd, so that its status does not say `connected`
-//! forever.
+//! Checks one endpoint of a client that receives nothing there. So its next request finds an open connection, and its
+//! status does not say `connected` forever.
 
+use super::endpoint::{CheckReason, Endpoint};
 use super::handle::Transport;
-use super::health::HealthSignal;
-use super::timing::IDLE_PROBE_INTERVAL;
+use super::health::HealthState;
+use super::timing::IDLE_CHECK_INTERVAL;
 use crate::time::{SuspendAwareInstant, jittered, sleep_until};
 
 impl Transport {
-    /// Runs until the client closes. If the probed endpoint is silent, the others are probed too.
+    /// Runs until the client closes. If the checked endpoint is silent, all are probed.
     pub(super) async fn probe_while_idle(self) {
-        let mut probed_at = SuspendAwareInstant::now();
+        let mut since = SuspendAwareInstant::now();
         loop {
-            let last_activity = self.last_activity().max(probed_at);
-            sleep_until(last_activity.plus(jittered(IDLE_PROBE_INTERVAL))).await;
-            if self.last_activity() > last_activity {
-                continue;
-            }
-            probed_at = SuspendAwareInstant::now();
-            if let Some(endpoint) = self.0.router.picker.pick_for_probe() {
-                endpoint.report(HealthSignal::ProbeRequested);
-            }
+            sleep_until(since.plus(jittered(IDLE_CHECK_INTERVAL))).await;
+            // Other endpoints are being probed.
+            let endpoint = self.0.router.picker.pick_for_probe().filter(|it| it.state() == HealthState::Healthy);
+            let last_activity = endpoint.as_ref().and_then(|endpoint| self.last_activity(endpoint));
+            since = last_activity.filter(|at| *at > since).unwrap_or_else(|| {
+                endpoint.inspect(|endpoint| endpoint.request_check(CheckReason::Idle));
+                SuspendAwareInstant::now()
+            });
         }
     }
 
-    /// While etcd is slow, streams do not count. The probes show when it is quick again, and keep a connection open: a
-    /// request may not have the time for a new one.
-    fn last_activity(&self) -> SuspendAwareInstant {
-        let times = self.monitor().last_answer_times();
-        if self.slowness().is_zero() { times.last_message_time() } else { times.last_result_time() }
+    /// When both etcd and the connection for requests had last answered: a proxy answers pings itself. None if the
+    /// connection is closed. While etcd is slow, streams do not count, so that the checks show when it is quick again.
+    fn last_activity(&self, endpoint: &Endpoint) -> Option<SuspendAwareInstant> {
+        let (times, connection) = (self.monitor().last_answer_times(), endpoint.unary());
+        let of_etcd = if self.slowness().is_zero() { times.last_message_time() } else { times.last_result_time() };
+        connection.is_open().then(|| of_etcd.min(connection.last_received_at()))
     }
 }

@@ -7,6 +7,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::task::Poll;
 
 use super::attempt::Attempt;
+use super::endpoint::CheckReason;
 use super::health::SlowRequest;
 use super::http2::message_body::OutgoingBody;
 use super::retry_policy::{CallKind, MAX_ATTEMPTS};
@@ -75,6 +76,21 @@ impl<'a, F> InFlightAttempts<'a, F> {
     /// Whether the connection of every attempt was overtaken.
     pub(super) fn are_overtaken(&self) -> bool {
         self.attempts.iter().all(|attempt| attempt.attempt.is_connection_replaced())
+    }
+
+    /// The raft term in which the newest attempt began. None if none is in flight.
+    pub(super) fn term(&self) -> Option<u64> {
+        self.attempts.iter().filter_map(|attempt| Some(attempt.attempt.target()?.term)).max()
+    }
+
+    /// Requests a check of the newest attempt's endpoint.
+    pub(super) fn request_check(&self, reason: CheckReason) {
+        self.attempts.last().and_then(|last| last.attempt.target()).inspect(|it| it.endpoint.request_check(reason));
+    }
+
+    /// Drops all attempts of a read but the oldest. Returns how many were dropped.
+    pub(super) fn keep_oldest(&mut self) -> u32 {
+        self.attempts.drain(self.attempts.len().min(1)..).count() as u32
     }
 
     /// None if no attempt is in flight.

@@ -21,12 +21,14 @@ use tonic_prost::ProstCodec;
 use super::attempt::Attempt;
 use super::error_class;
 use super::handle::Transport;
-use super::health::EndpointId;
+use super::health::{EndpointId, HealthState};
 use super::http2::target::GrpcProxyFlag;
 use super::router::{Router, route};
+use super::timing::QUICK_ROUND_TRIP;
 use super::token::TokenVersion;
 use super::traffic_class::{KEEP_ALIVE, TrafficClass};
 use crate::error::{Error, ErrorKind, Result};
+use crate::tasks::Tasks;
 use crate::time::Deadline;
 use crate::wire::{LeaseKeepAliveRequest, LeaseKeepAliveResponse};
 
@@ -50,6 +52,19 @@ enum State {
     Ended,
 }
 
+impl State {
+    /// Discards the responses until the server ends the stream.
+    async fn read_to_end(self) -> Result<(), Status> {
+        let mut responses = match self {
+            State::Opening(opening) => opening.await?.into_inner(),
+            State::Open(responses) => *responses,
+            State::Ended => return Ok(()),
+        };
+        while responses.message().await?.is_some() {}
+        Ok(())
+    }
+}
+
 /// One stream. Dropping it ends the stream, even while clones of `requests` exist.
 pub(crate) struct KeepAlive {
     /// Accepts lease ids as soon as the stream exists. Clones may be used while [`message`](Self::message) is
@@ -58,6 +73,7 @@ pub(crate) struct KeepAlive {
     state: State,
     router: Arc<Router>,
     attempt: Arc<Attempt>,
+    tasks: Tasks,
     _end: DropGuard,
 }
 
@@ -109,7 +125,14 @@ impl Transport {
         let router = self.router();
         let opening = Box::pin(open(Arc::clone(&router), Arc::clone(&attempt), body));
         router.picker.affinity.keep_alive_opened();
-        KeepAlive { requests, state: State::Opening(opening), router, attempt, _end: end.drop_guard() }
+        KeepAlive {
+            requests,
+            state: State::Opening(opening),
+            router,
+            attempt,
+            tasks: self.0.tasks.clone(),
+            _end: end.drop_guard(),
+        }
     }
 }
 
@@ -152,6 +175,11 @@ impl KeepAlive {
         self.router.may_open_stream_elsewhere(&self.attempt)
     }
 
+    /// Whether the next renewal needs a new stream, because etcd may refuse the token of this one.
+    pub(crate) fn has_outdated_jwt(&self) -> bool {
+        self.router.has_outdated_jwt(&self.attempt)
+    }
+
     /// The version of the auth token that the stream was opened with.
     pub(crate) fn token(&self) -> Option<TokenVersion> {
         self.attempt.target().map(|target| target.token)
@@ -186,12 +214,24 @@ impl KeepAlive {
 impl Drop for KeepAlive {
     fn drop(&mut self) {
         self.router.picker.affinity.keep_alive_closed(self.endpoint());
+        let is_healthy = self.attempt.target().is_some_and(|target| target.endpoint.state() == HealthState::Healthy);
+        if !is_healthy || self.attempt.is_silent() || self.attempt.unsent.is_pending() {
+            return;
+        }
+        // etcd counts a cancelled stream as a failed request, but not one whose requests have ended. On a link of any
+        // length, that end arrives by this timeout before the cancellation.
+        let ended = Box::pin(std::mem::replace(&mut self.state, State::Ended).read_to_end());
+        self.tasks.spawn_self_terminating(async move {
+            if let Ok(Err(status)) = tokio::time::timeout(QUICK_ROUND_TRIP, ended).await {
+                tracing::debug!(why = error_class::root_message(&status), "a keep-alive stream failed at its end");
+            }
+        });
     }
 }
 
 async fn open(router: Arc<Router>, attempt: Arc<Attempt>, ids: LeaseIds) -> Result<Response<Responses>, Status> {
     let mut grpc = Grpc::new(tower::service_fn(move |request| {
-        let response = route(Arc::clone(&router), request, Arc::clone(&attempt), |_| {});
+        let response = route(Arc::clone(&router), request, TrafficClass::KeepAlive, Arc::clone(&attempt), |_| {});
         // Boxed to keep the type of this function's future simple enough for the compiler to box it as well.
         let response: Pin<Box<dyn Future<Output = _> + Send>> = Box::pin(response);
         response

@@ -15,7 +15,6 @@ use std::task::{Context, Poll};
 use bytes::Bytes;
 use futures_util::StreamExt;
 use futures_util::stream::FuturesUnordered;
-use http::HeaderValue;
 use http_body::{Body, Frame};
 
 use super::attempt::AttemptTarget;
@@ -36,15 +35,17 @@ const MAX_IN_FLIGHT: usize = 4;
 /// fails a read, and a proxy may pass one to another member that is frozen.
 pub(super) async fn wait_until_answered(transport: &Transport, target: &AttemptTarget) {
     let key = &transport.0.router.shared.probe_key;
-    let ask = async || match target.endpoint.grpc_proxy().is_detected() && !transport.needs_token() {
+    let ask = async |is_first| match target.endpoint.grpc_proxy().is_detected() && !transport.needs_token() {
         true => is_watch_confirmed(target, key).await,
+        false if is_first => target.endpoint.is_read_answered(&target.connection).await,
+        // After a restore, etcd never answers an old token.
         false => probe::is_read_answered(&target.connection, key).await,
     };
     let mut backoff = Backoff::new(SILENCE_TIMEOUT / 2, MEMBER_CHECK_INTERVAL);
     let mut requests = FuturesUnordered::new();
     loop {
         if requests.len() < MAX_IN_FLIGHT {
-            requests.push(ask());
+            requests.push(ask(requests.is_empty()));
         }
         tokio::select! {
             true = (&mut requests).any(std::future::ready) => return,
@@ -59,7 +60,7 @@ async fn is_watch_confirmed(target: &AttemptTarget, prefix: &[u8]) -> bool {
     let request = grpc::encode_frame(&WatchRequest::create(0, &key, &[], 0, false, false));
     let message = UnsentMessage::new(OutgoingBody::Stream(tonic::body::Body::new(OpenEnded(request))));
     let mut head = grpc::head(WATCH);
-    head.headers_mut().insert("hasleader", HeaderValue::from_static("true"));
+    grpc::require_leader(head.headers_mut());
     let Ok(mut response) = target.connection.send(head, &message).await else { return false };
     let frame = poll_fn(|cx| Pin::new(response.body_mut()).poll_frame(cx)).await;
     response.status().is_success() && frame.is_some_and(|frame| frame.is_ok_and(|frame| frame.is_data()))

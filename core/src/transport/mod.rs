@@ -9,7 +9,7 @@
 //! - `token`: the user's auth token, renewed once for all requests
 //! - `cluster_vote`, `cluster_id`, `our_cluster`: which cluster is ours; connections and responses of other
 //!   clusters are refused
-//! - `traffic_class`, `connection_set`: three connections per endpoint, one for each class of traffic
+//! - `traffic_class`, `connection_set`: the connections of an endpoint, one for each class of traffic
 //! - `health`, `probe`, `shared_state`, `endpoint`: which endpoints can be used. Failing requests trigger a probe; the
 //!   probe decides. `health` also decides when slow work is given up.
 //! - `stream_affinity`, `picker`: round robin for unary requests, one common endpoint for the streams of a client
@@ -22,7 +22,7 @@
 //! - `member_check`: whether the member of a watch stream still gets changes
 //! - `call`, `keep_alive_stream`, `watch_stream`, `raw_channel`: what is sent as that user: unary requests, lease
 //!   renewals, watches, and the requests of `Client::raw()`
-//! - `idle_probe`: probes for a client that receives nothing from etcd
+//! - `idle_probe`: keeps one connection of an idle client open
 //! - `host_names`: one endpoint for each address of a host name
 //! - `server_version`, `cluster_members`, `connect`: warnings about old versions, following the cluster's members,
 //!   connecting

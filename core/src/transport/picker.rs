@@ -4,29 +4,34 @@
 //! as long as it is among the best ([`StreamAffinity`]). That endpoint is chosen at random, so that the streams of
 //! many clients spread over the members.
 //!
-//! Idle connections close. So that a client with few requests does not open one for each, unary requests prefer the
-//! endpoints that have answered lately, and then that of the streams.
+//! Idle connections close, except one. So that no request waits for a handshake, unary requests prefer the endpoints
+//! that have answered lately. A busy client connects to the others in the background.
 
 use std::sync::Arc;
-use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
+use std::time::Duration;
 
 use arc_swap::ArcSwap;
 
-use super::endpoint::Endpoint;
-use super::health::{EndpointId, Rank};
+use super::endpoint::{CheckReason, Endpoint};
+use super::health::{EndpointId, HealthState, Rank};
 use super::shared_state::SharedState;
 use super::stream_affinity::StreamAffinity;
+use super::timing::{IDLE_CONNECTION_TIMEOUT, QUICK_ROUND_TRIP};
 use super::traffic_class::TrafficClass;
 use crate::time::SuspendAwareInstant;
 
-/// One of this many unary requests may open a connection although another is open. So a busy client uses all members.
-const SPREAD_INTERVAL: usize = 17;
+/// A client that sends this many unary requests within this time is busy, and uses all members.
+const BUSY_REQUESTS: usize = 17;
+const BUSY_PERIOD: Duration = Duration::from_secs(1);
 
 pub(super) struct Picker {
     shared: Arc<SharedState>,
     endpoints: ArcSwap<Vec<Arc<Endpoint>>>,
     /// The round-robin counter for unary requests. It starts at a random value.
     turn: AtomicUsize,
+    /// When the counter was last a multiple of [`BUSY_REQUESTS`], in nanoseconds.
+    counted_at: AtomicU64,
     pub(super) affinity: StreamAffinity,
 }
 
@@ -35,7 +40,8 @@ impl Picker {
         Self {
             shared,
             endpoints: ArcSwap::default(),
-            turn: AtomicUsize::new(SPREAD_INTERVAL * fastrand::usize(..1 << 16) + 1),
+            turn: AtomicUsize::new(fastrand::usize(..1 << 16)),
+            counted_at: AtomicU64::new(0),
             affinity: StreamAffinity::default(),
         }
     }
@@ -57,23 +63,44 @@ impl Picker {
     pub(super) fn pick(&self, class: TrafficClass, avoid: &[EndpointId]) -> Option<Arc<Endpoint>> {
         if class == TrafficClass::Unary {
             let turn = self.turn.fetch_add(1, Ordering::Relaxed);
-            return self.best_from(turn, avoid, false, !turn.is_multiple_of(SPREAD_INTERVAL));
+            if turn.is_multiple_of(BUSY_REQUESTS) {
+                self.connect_to_all_if_busy();
+            }
+            return self.best_from(turn, avoid, false, true);
         }
         let endpoint = self.pick_stream_endpoint(avoid)?;
         self.affinity.stream_opened(endpoint.id(), class == TrafficClass::KeepAlive);
         Some(endpoint)
     }
 
-    /// As [`pick`](Self::pick), but prefers the endpoint that serves the watches.
-    pub(super) fn pick_stream_endpoint(&self, avoid: &[EndpointId]) -> Option<Arc<Endpoint>> {
-        let preferred = self.affinity.endpoint();
-        let at_stream_endpoint = self.endpoints.load().iter().position(|endpoint| Some(endpoint.id()) == preferred);
-        self.best_from(at_stream_endpoint.unwrap_or_else(|| fastrand::usize(..1 << 16)), avoid, true, false)
+    fn connect_to_all_if_busy(&self) {
+        let now = SuspendAwareInstant::now();
+        let since = SuspendAwareInstant::from_nanos(self.counted_at.swap(now.as_nanos(), Ordering::Relaxed));
+        for endpoint in self.endpoints.load().iter().filter(|_| now < since.plus(BUSY_PERIOD)) {
+            if is_idle(endpoint, now) && endpoint.state() == HealthState::Healthy {
+                endpoint.request_check(CheckReason::Other);
+            }
+        }
     }
 
-    /// The endpoint that an idle client probes.
+    /// As [`pick`](Self::pick), but prefers the endpoint that serves the watches.
+    pub(super) fn pick_stream_endpoint(&self, avoid: &[EndpointId]) -> Option<Arc<Endpoint>> {
+        // The first stream prefers a member that is in use, because the others forget a simple token.
+        let index = self.index_of_stream_endpoint();
+        self.best_from(index.unwrap_or_else(|| fastrand::usize(..1 << 16)), avoid, true, index.is_none())
+    }
+
+    /// The endpoint whose connection an idle client keeps open: that of the streams, or else the one that answered last.
     pub(super) fn pick_for_probe(&self) -> Option<Arc<Endpoint>> {
-        self.best_from(self.turn.load(Ordering::Relaxed), &[], false, true)
+        let endpoints = self.endpoints.load();
+        let answered_last =
+            || Some(endpoints.iter().enumerate().max_by_key(|(_, it)| it.unary().last_received_at())?.0);
+        self.best_from(self.index_of_stream_endpoint().or_else(answered_last)?, &[], false, false)
+    }
+
+    fn index_of_stream_endpoint(&self) -> Option<usize> {
+        let preferred = self.affinity.endpoint()?;
+        self.endpoints.load().iter().position(|endpoint| endpoint.id() == preferred)
     }
 
     /// How well an endpoint suits a new stream.
@@ -96,8 +123,8 @@ impl Picker {
         let (token, now) = (self.shared.tokens.current().version, SuspendAwareInstant::now());
         let (stream_endpoint, health) = (self.affinity.endpoint(), self.shared.health());
         let rank = |index: usize| {
-            let id = endpoints.get(index)?.id();
-            let is_idle = prefers_open && !health.has_responded_lately(id, now);
+            let endpoint = endpoints.get(index)?;
+            let (id, is_idle) = (endpoint.id(), prefers_open && is_idle(endpoint, now));
             Some((
                 avoid.contains(&id),
                 health.rank(id, is_stream, token, now),
@@ -107,6 +134,12 @@ impl Picker {
         };
         endpoints.get(best(endpoints.len(), start, rank)?).cloned()
     }
+}
+
+/// Whether the connection for unary requests has closed for lack of answers, or is about to.
+fn is_idle(endpoint: &Endpoint, now: SuspendAwareInstant) -> bool {
+    let (at, slowness) = (endpoint.unary().last_received_at(), endpoint.target().slowness().get());
+    at == SuspendAwareInstant::ZERO || at.plus(IDLE_CONNECTION_TIMEOUT + slowness) < now.plus(QUICK_ROUND_TRIP)
 }
 
 /// The first index with the lowest rank, searching from `start`.

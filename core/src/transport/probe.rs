@@ -18,6 +18,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::task::Poll;
 use std::time::Duration;
 
+use etcd_client::proto::PbResponseHeader;
 use futures_util::future::BoxFuture;
 use http::HeaderValue;
 use tonic::Status;
@@ -43,7 +44,7 @@ const MAX_TRIES: u32 = 3;
 const MAX_CONNECTIONS: usize = 4;
 
 /// The response holds a single key without its value.
-const MAX_RESPONSE_BYTES: usize = 64 << 10;
+pub(super) const MAX_RESPONSE_BYTES: usize = 64 << 10;
 
 pub(super) struct ProbeResult {
     pub(super) verdict: Verdict,
@@ -231,7 +232,7 @@ impl Probe<'_> {
                 Ok(()) => read(connection, self.key, None, serializable).await,
                 Err(error) => Err(failure::unavailable(error)),
             };
-            let status = match response.map(|id| self.cluster.check(id)) {
+            let status = match response.map(|header| self.cluster.check(header.cluster_id)) {
                 Ok(Ok(())) => return alive,
                 Ok(Err(wrong)) => return ProbeResult::wrong_cluster(&wrong),
                 Err(status) => status,
@@ -270,14 +271,14 @@ pub(super) async fn is_read_answered(connection: &Connection, key: &[u8]) -> boo
         .is_none_or(|status| error_class::is_from_serving_etcd(status.message()))
 }
 
-/// Reads `key`. Returns the cluster id of the response.
+/// Reads `key`. Returns the header of the response.
 pub(super) async fn read(
     connection: &Connection,
     key: &[u8],
     token: Option<&HeaderValue>,
     serializable: bool,
-) -> Result<u64, Status> {
+) -> Result<PbResponseHeader, Status> {
     let request = RangeRequest { key: key.to_vec(), serializable, keys_only: true, ..Default::default() };
     let response = connection.call(token, &request, MAX_RESPONSE_BYTES).await?;
-    Ok(cluster_id::from_encoded_response(&response))
+    Ok(cluster_id::header_of(&response))
 }

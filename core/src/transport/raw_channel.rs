@@ -12,6 +12,7 @@ use super::attempt::Attempt;
 use super::error_class;
 use super::handle::Transport;
 use super::router::route;
+use super::traffic_class::TrafficClass;
 use crate::error::{Error, ErrorKind, Result};
 use crate::time::Deadline;
 
@@ -42,6 +43,7 @@ impl Transport {
                 shared.refused_raw_token.send_replace(observed_attempt.target().map(|target| target.token));
             }
         };
-        Ok(route(self.router(), request, attempt, on_status).await?)
+        let class = TrafficClass::of_raw(request.uri().path());
+        Ok(route(self.router(), request, class, attempt, on_status).await?)
     }
 }

@@ -4,6 +4,7 @@
 //! response for a second is also sent to another endpoint, and the first response is used. A write that was sent waits
 //! for its own response, because only the server knows whether it was applied. A write that may be repeated is sent to
 //! another endpoint only if that has overtaken the first: otherwise etcd is slow, and more copies would make it slower.
+//! It is also copied once for each new leader of etcd, because what a member has passed to the old one may be lost.
 //! [`RetryPolicy`] decides; this file applies its decisions.
 
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -13,6 +14,7 @@ use prost::Message;
 use tokio::time::sleep;
 use tonic::Status;
 
+use super::endpoint::CheckReason;
 use super::error_class;
 use super::handle::Transport;
 use super::http2::grpc;
@@ -109,8 +111,9 @@ impl Transport {
             true => Deadline::NEVER,
             false => call.deadline,
         };
+        let needs_leader = !call.kind.is_read() && !method.is_raw;
         loop {
-            if next == RetryDecision::Start {
+            while matches!(next, RetryDecision::Start | RetryDecision::StartTwo) {
                 if call.kind == CallKind::Write && self.0.router.shared.health().holds_back_writes() {
                     Box::pin(self.wait_until_writable(call.deadline)).await;
                 }
@@ -122,9 +125,12 @@ impl Transport {
                 if !attempts.is_empty() || last_failure.is_some() {
                     self.monitor().metrics().record_retry(call.op);
                 }
-                attempts.start(message, call.kind, |attempt| router::send_unary(&self.0.router, method, attempt));
+                attempts.start(message, call.kind, |attempt| {
+                    router::send_unary(&self.0.router, method, needs_leader, attempt)
+                });
                 policy.on_attempt_started();
                 silence = None;
+                next = if next == RetryDecision::StartTwo { RetryDecision::Start } else { RetryDecision::Wait };
             }
             let wait = match next {
                 RetryDecision::Pause(pause) => jittered(pause),
@@ -133,6 +139,7 @@ impl Transport {
                 _ => SILENCE_TIMEOUT + self.slowness(),
             };
             let wait = deadline(&attempts).remaining().map_or(wait, |left| left.min(wait));
+            let silent_in_term = silence.filter(|_| call.kind == CallKind::Repeatable).and_then(|_| attempts.term());
             tokio::select! {
                 biased;
                 (attempt, result) = attempts.next_finished() => {
@@ -166,11 +173,14 @@ impl Transport {
                             let version = attempt.target().map_or(self.token_version(), |target| target.token);
                             return Outcome::StaleToken(version, status);
                         }
-                        RetryDecision::Start | RetryDecision::Wait | RetryDecision::Pause(_) => {
+                        RetryDecision::Start | RetryDecision::StartTwo | RetryDecision::Wait | RetryDecision::Pause(_) => {
                             tracing::debug!(op = call.op, why = error_class::root_message(&status), "retrying");
                             last_failure = Some(status);
                         }
                     }
+                }
+                () = self.wait_for_leader_after(silent_in_term) => {
+                    next = policy.on_no_response(attempts.make_room(true), true);
                 }
                 () = sleep(wait) => {
                     if deadline(&attempts).has_passed() {
@@ -192,6 +202,13 @@ impl Transport {
         }
     }
 
+    /// Returns when a response has shown a leader of a later term. Never without a term.
+    async fn wait_for_leader_after(&self, term: Option<u64>) {
+        let Some(term) = term else { return std::future::pending().await };
+        // Never fails: `self` owns the sender.
+        drop(Box::pin(self.0.router.shared.term.subscribe().wait_for(|current| *current > term)).await);
+    }
+
     /// Waits while writes are held back. A client that closes has no probes to wait for.
     async fn wait_until_writable(&self, deadline: Deadline) {
         tokio::select! {
@@ -210,12 +227,23 @@ impl Transport {
         (since, jitter): (SuspendAwareInstant, f64),
     ) -> RetryDecision {
         policy.on_attempts_withdrawn(attempts.handle_no_response());
+        if call.kind == CallKind::Repeatable {
+            // A probe that etcd refuses does not show the term.
+            attempts.request_check(CheckReason::Other);
+        }
         let Some(request) = attempts.as_slow_request(since).filter(|_| call.kind.is_expensive()) else {
             let are_overtaken = attempts.are_overtaken();
             return policy.on_no_response(attempts.make_room(false), are_overtaken);
         };
         let (shared, now) = (&self.0.router.shared, SuspendAwareInstant::now());
         let is_queued = call.kind == CallKind::Snapshot && shared.health().is_downloading(now);
+        if call.kind == CallKind::Snapshot && !is_queued {
+            attempts.request_check(CheckReason::SilentSnapshot);
+            if shared.health().is_probably_lost(request, policy.losses(), now) {
+                tracing::debug!(op = call.op, "a proxy loses requests; sending this one again");
+                return policy.on_attempts_lost(attempts.keep_oldest());
+            }
+        }
         let should_copy = !is_queued && shared.health().should_copy(request, now, jitter);
         if should_copy && request.attempts > 1 {
             let (op, key) = (call.op, printable(call.key));

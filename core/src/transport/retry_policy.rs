@@ -43,6 +43,8 @@ impl CallKind {
 pub(super) enum RetryDecision {
     /// Start another attempt, at an endpoint that no attempt in flight uses.
     Start,
+    /// Start two attempts at once, which a proxy passes to different members.
+    StartTwo,
     /// Wait for the attempts in flight.
     Wait,
     /// Start another attempt after this pause.
@@ -63,13 +65,15 @@ pub(super) struct RetryPolicy {
     kind: CallKind,
     in_flight: u32,
     failures: u32,
+    /// How often all attempts were considered lost.
+    losses: u32,
     /// Whether an earlier attempt may have been applied.
     uncertain: bool,
 }
 
 impl RetryPolicy {
     pub(super) fn new(kind: CallKind) -> Self {
-        Self { kind, in_flight: 0, failures: 0, uncertain: false }
+        Self { kind, in_flight: 0, failures: 0, losses: 0, uncertain: false }
     }
 
     pub(super) fn on_attempt_started(&mut self) {
@@ -112,6 +116,16 @@ impl RetryPolicy {
             _ if self.in_flight >= MAX_ATTEMPTS => RetryDecision::Wait,
             _ => RetryDecision::Start,
         }
+    }
+
+    pub(super) fn losses(&self) -> u32 {
+        self.losses
+    }
+
+    /// Call this when a proxy has probably passed the attempts of a read to a frozen member.
+    pub(super) fn on_attempts_lost(&mut self, dropped: u32) -> RetryDecision {
+        (self.in_flight, self.losses) = (self.in_flight.saturating_sub(dropped), self.losses + 1);
+        RetryDecision::StartTwo
     }
 
     /// Call this when the other attempts are dropped; `sent` of them were sent.

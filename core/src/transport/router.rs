@@ -1,7 +1,7 @@
 //! The path of every request: our own unary requests, those of `Client::raw()`, and all streams.
 //!
 //! Picks a connection: the gRPC method determines the traffic class, and the health states determine the endpoint. Adds
-//! the auth token, and `hasleader` for streams. Sends a request that one endpoint did not take to the next endpoint.
+//! the auth token, and `hasleader` for streams and writes. Sends a request that one endpoint did not take to the next.
 //! Reports to the endpoint what it observed. After a stream has failed, the next one gets a new connection: behind a
 //! load balancer, that is the only way to another member.
 //!
@@ -20,7 +20,7 @@ use tower::BoxError;
 use super::attempt::{Attempt, AttemptTarget};
 use super::cluster_id;
 use super::connection_set::ConnectionSet;
-use super::endpoint::Endpoint;
+use super::endpoint::{CheckReason, Endpoint};
 use super::error_class;
 use super::guarded_body::{GuardedBody, abandoned_error};
 use super::health::{EndpointId, HealthSignal, HealthState};
@@ -32,7 +32,6 @@ use super::picker::Picker;
 use super::shared_state::SharedState;
 use super::timing::SILENCE_TIMEOUT;
 use super::traffic_class::{TrafficClass, needs_auth_token};
-use crate::time::SuspendAwareInstant;
 use crate::wire::Method;
 
 /// What all requests of a client share.
@@ -55,6 +54,15 @@ impl Router {
             || shared.health().may_know_token_elsewhere(refused.token)
     }
 
+    /// Whether a stream was opened with a JWT that was replaced, or has expired. etcd logs a warning for each use after
+    /// its end, and a stream cannot change its token.
+    pub(super) fn has_outdated_jwt(&self, attempt: &Attempt) -> bool {
+        let current = self.shared.tokens.current();
+        attempt
+            .target()
+            .is_some_and(|target| target.has_jwt && (target.token != current.version || current.has_expired()))
+    }
+
     /// As [`may_try_token_elsewhere`](Self::may_try_token_elsewhere), if the next stream would go to such a member.
     pub(super) fn may_open_stream_elsewhere(&self, attempt: &Attempt) -> bool {
         self.may_try_token_elsewhere(attempt)
@@ -71,14 +79,17 @@ impl Router {
 pub(super) fn route(
     router: Arc<Router>,
     request: Request<Body>,
+    class: TrafficClass,
     attempt: Arc<Attempt>,
     on_status: impl Fn(&str) + Send + Sync + Unpin + 'static,
 ) -> impl Future<Output = Result<Response<Body>, Status>> {
-    let (head, body) = request.into_parts();
+    let (mut head, body) = request.into_parts();
+    if class.is_stream() {
+        grpc::require_leader(&mut head.headers);
+    }
     attempt.unsent.put(OutgoingBody::Stream(body));
     async move {
-        let routed = RoutedRequest::new(&router, head, &attempt, true);
-        let class = routed.class;
+        let routed = RoutedRequest::new(&router, head, class, &attempt, true);
         let (response, connections, endpoint) = routed.run().await.map_err(failure::unavailable)?;
         let abandoned = connections.abandoned.clone().cancelled_owned();
         grpc::check_http_status(response.status()).inspect_err(|status| report_error(status, &endpoint, class))?;
@@ -98,14 +109,24 @@ pub(super) fn route(
 
 /// Sends the message of `attempt` to `method` and returns the one message of the response. The caller handles timeouts
 /// and triggers a probe if the endpoint does not respond.
-pub(super) async fn send_unary(router: &Router, method: Method, attempt: Arc<Attempt>) -> Result<BytesMut, Status> {
-    let routed = RoutedRequest::new(router, grpc::head(method.path).into_parts().0, &attempt, false);
+pub(super) async fn send_unary(
+    router: &Router,
+    method: Method,
+    needs_leader: bool,
+    attempt: Arc<Attempt>,
+) -> Result<BytesMut, Status> {
+    let mut head = grpc::head(method.path).into_parts().0;
+    if needs_leader {
+        grpc::require_leader(&mut head.headers);
+    }
+    let routed = RoutedRequest::new(router, head, TrafficClass::Unary, &attempt, false);
     let (response, _, endpoint) = routed.run().await.map_err(failure::unavailable)?;
     attempt.mark_progress(None);
     let response = grpc::read_unary_response(response, method.max_response, || attempt.mark_progress(None)).await;
     attempt.report_response();
     let response = response.inspect_err(|status| report_error(status, &endpoint, TrafficClass::Unary))?;
     endpoint.check_cluster(cluster_id::from_encoded_response(&response), TrafficClass::Unary)?;
+    endpoint.record_header(&cluster_id::header_of(&response));
     Ok(response)
 }
 
@@ -128,15 +149,15 @@ struct RoutedRequest<'a> {
 }
 
 impl<'a> RoutedRequest<'a> {
-    fn new(router: &'a Router, mut head: request::Parts, attempt: &'a Attempt, is_guarded: bool) -> Self {
+    fn new(
+        router: &'a Router,
+        mut head: request::Parts,
+        class: TrafficClass,
+        attempt: &'a Attempt,
+        is_guarded: bool,
+    ) -> Self {
         // Only the layers above us use the extensions. Without them the head is cheap to clone.
         head.extensions = Extensions::new();
-        let class = TrafficClass::of(head.uri.path());
-        if class.is_stream() {
-            // With this header etcd ends a stream when its member loses the leader. Otherwise the stream would stay
-            // silent.
-            head.headers.insert("hasleader", HeaderValue::from_static("true"));
-        }
         let avoid = attempt.avoid().to_vec();
         Self { router, class, head, attempt, is_guarded, avoid, causes: Vec::new(), may_retry_endpoint: true }
     }
@@ -155,14 +176,13 @@ impl<'a> RoutedRequest<'a> {
                 connection: connection.clone(),
                 endpoint: Arc::clone(&endpoint),
                 token: token.version,
+                has_jwt: token.is_jwt(),
+                term: *self.router.shared.term.borrow(),
                 lacks_token: token.header().is_none() && token.is_disabled() && needs_auth_token(self.head.uri.path()),
                 replacements,
             });
             let error = match self.send_to(&endpoint, &connections, &connection, token.header()).await {
                 Ok(response) => {
-                    if !self.class.is_stream() {
-                        self.router.shared.health().record_response(endpoint.id(), SuspendAwareInstant::now());
-                    }
                     if endpoint.state() == HealthState::Down {
                         endpoint.report(HealthSignal::Answered);
                     }
@@ -171,13 +191,14 @@ impl<'a> RoutedRequest<'a> {
                 Err(error) => error,
             };
             let unreachable = failure::is_connect_error(&*error);
-            endpoint.report(if unreachable { HealthSignal::Unreachable } else { HealthSignal::Failed });
+            let cause = failure::root_cause(&*error);
+            endpoint.report_failure(if unreachable { HealthSignal::Unreachable } else { HealthSignal::Failed }, &cause);
             if !self.attempt.unsent.is_pending() {
                 return Err(error);
             }
             if unreachable || !std::mem::take(&mut self.may_retry_endpoint) {
                 self.avoid.push(endpoint.id());
-                self.causes.push((endpoint.id(), endpoint.describe_failure(&failure::root_cause(&*error))));
+                self.causes.push((endpoint.id(), endpoint.describe_failure(&cause)));
             }
         }
     }
@@ -250,12 +271,14 @@ async fn wait_guarded<T>(
     endpoint: &Endpoint,
 ) -> Result<T, BoxError> {
     // etcd sends the headers of a keep-alive stream with its first response, and the first renewal may not be due yet.
-    let signal = if class == TrafficClass::KeepAlive { HealthSignal::ProbeRequested } else { HealthSignal::Failed };
+    let is_response_due = class != TrafficClass::KeepAlive;
     tokio::select! {
         biased;
         outcome = &mut sent => return outcome,
         () = connections.abandoned.cancelled() => return Err(Box::new(abandoned_error(endpoint))),
-        () = tokio::time::sleep(SILENCE_TIMEOUT + endpoint.target().slowness().get()) => endpoint.report(signal),
+        () = tokio::time::sleep(SILENCE_TIMEOUT + endpoint.target().slowness().get()), if is_response_due => {
+            endpoint.report(HealthSignal::Failed);
+        }
     }
     tokio::select! {
         biased;
@@ -277,10 +300,14 @@ impl ProbeOnDrop<'_> {
 impl Drop for ProbeOnDrop<'_> {
     fn drop(&mut self) {
         if let Some(endpoint) = self.0 {
+            if self.1 == TrafficClass::KeepAlive {
+                // It may not have sent anything.
+                return endpoint.request_check(CheckReason::Other);
+            }
             endpoint.report(HealthSignal::ProbeRequested);
             // etcd answers a new watch at once. The probe does not find out whether this connection is stuck.
-            if self.1 == TrafficClass::Watch {
-                endpoint.replace_connection(TrafficClass::Watch);
+            if self.1.is_stream() {
+                endpoint.replace_connection(self.1);
             }
         }
     }

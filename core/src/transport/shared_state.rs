@@ -4,6 +4,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
+use arc_swap::ArcSwapOption;
 use tokio::sync::watch;
 
 use super::health::Health;
@@ -19,6 +20,10 @@ pub(super) struct SharedState {
     pub(super) cluster: OurCluster,
     /// The key that health probes read.
     pub(super) probe_key: Vec<u8>,
+    /// A key that the user is known to be allowed to read, for routine checks.
+    pub(super) readable_key: ArcSwapOption<Vec<u8>>,
+    /// The raft term in the last response, which grows with each new leader. Not the highest: a restore resets it.
+    pub(super) term: watch::Sender<u64>,
     health: Mutex<Health>,
     /// When the first endpoint became healthy, or the last one ceased to be; in seconds since 1970.
     connected_since: AtomicU64,
@@ -35,6 +40,8 @@ impl SharedState {
             tokens,
             cluster: OurCluster::new(dial_timeout),
             probe_key,
+            readable_key: ArcSwapOption::empty(),
+            term: watch::Sender::new(0),
             health: Mutex::default(),
             connected_since: AtomicU64::new(unix_seconds()),
             monitor: Monitor::default(),

@@ -55,8 +55,9 @@ pub(super) const REQUESTED_PROBE_INTERVAL: Duration = Duration::from_millis(200)
 /// itself has not yet ended the streams of a partitioned member, which it does after three election timeouts.
 pub(super) const NO_QUORUM_TIMEOUT: Duration = Duration::from_secs(3);
 
-/// After this long without any response, one endpoint is probed, so that `connected` is false within 15 s.
-pub(super) const IDLE_PROBE_INTERVAL: Duration = Duration::from_secs(10);
+/// After this long without a response, the connection for requests is checked. That keeps it open, and a probe can
+/// follow soon enough for `connected` to be false within 15 s.
+pub(super) const IDLE_CHECK_INTERVAL: Duration = Duration::from_secs(9);
 
 /// The least time between two logins because reads with the token are not answered. A proxy may pass such reads to a
 /// frozen member.
@@ -65,8 +66,13 @@ pub(super) const UNANSWERED_TOKEN_PAUSE: Duration = Duration::from_secs(5);
 // Connections
 
 /// A connection that has received nothing for this long gets no new request, and is closed when it has none: a firewall
-/// may have forgotten it. Pings and the probes of an idle client come earlier.
+/// may have forgotten it. Pings and the checks of an idle client come earlier.
 pub(super) const IDLE_CONNECTION_TIMEOUT: Duration = Duration::from_secs(12);
+
+/// Requests leave the connection of the watches if it carries this much within [`IDLE_CHECK_INTERVAL`], which is about
+/// half of what the slowest link does. They return after the pause, so that bursts do not cost a handshake each.
+pub(super) const MAX_SHARED_BYTES: u64 = 32 << 10;
+pub(super) const SHARING_PAUSE: Duration = Duration::from_secs(300);
 
 /// A ping waits behind the messages before it, whose progress the buffers of the system and of proxies hide. Its timeout
 /// grows by the time that they take at this rate, which is 64 kbit/s.

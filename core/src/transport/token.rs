@@ -31,6 +31,8 @@ pub(crate) struct TokenVersion(u64);
 pub(super) struct Token {
     pub(super) version: TokenVersion,
     state: State,
+    /// From when etcd may refuse a JWT. None if that is unknown.
+    expires_at: Option<SuspendAwareInstant>,
 }
 
 enum State {
@@ -67,6 +69,15 @@ impl Token {
         self.header()?.to_str().ok()?.split_once('.')?.1.parse().ok()
     }
 
+    pub(super) fn is_jwt(&self) -> bool {
+        // The header of a JWT is followed by two more parts.
+        self.header().is_some_and(|token| token.as_bytes().split(|byte| *byte == b'.').nth(2).is_some())
+    }
+
+    pub(super) fn has_expired(&self) -> bool {
+        self.expires_at.is_some_and(|at| at <= SuspendAwareInstant::now())
+    }
+
     /// How long a JWT is still valid by this machine's clock. None for a simple token.
     fn remaining_lifetime(&self) -> Option<Duration> {
         let claims = URL_SAFE_NO_PAD.decode(self.header()?.to_str().ok()?.split('.').nth(1)?).ok()?;
@@ -89,7 +100,7 @@ impl Token {
     }
 
     fn followed_by(&self, state: State) -> Self {
-        Self { version: TokenVersion(self.version.0 + 1), state }
+        Self { version: TokenVersion(self.version.0 + 1), state, expires_at: None }
     }
 }
 
@@ -108,6 +119,9 @@ const MAX_REFUSAL_PAUSE: Duration = Duration::from_secs(30);
 
 /// A JWT with a shorter life is used until it is refused. A clock that is ahead must not cause one login after another.
 const MIN_PLANNED_LIFETIME: Duration = Duration::from_secs(15);
+
+/// A JWT is not sent during this last part of its life, because it could arrive too late.
+const EXPIRY_MARGIN: Duration = Duration::from_millis(500);
 
 /// A token that only some members know is renewed within this time. A rolling restart may be over by then.
 const PARTIAL_TOKEN_LIFETIME: Duration = Duration::from_secs(600);
@@ -153,7 +167,11 @@ impl Tokens {
         let with_absolute_paths =
             |Credentials { name, password }| Credentials { name, password: password.with_absolute_paths() };
         Arc::new(Self {
-            current: ArcSwap::from_pointee(Token { version: TokenVersion(0), state: State::LoggedOut }),
+            current: ArcSwap::from_pointee(Token {
+                version: TokenVersion(0),
+                state: State::LoggedOut,
+                expires_at: None,
+            }),
             credentials: credentials.map(with_absolute_paths).map(std::sync::Mutex::new),
             accepted: std::sync::Mutex::default(),
             refusal: Arc::default(),
@@ -171,10 +189,10 @@ impl Tokens {
         self.current.load_full()
     }
 
-    /// The current version, if there is a user who has not logged in.
+    /// The current version, if there is a user who has not logged in or whose JWT has expired.
     pub(super) fn awaits_login(&self) -> Option<TokenVersion> {
         let token = self.credentials.as_ref().map(|_| self.current())?;
-        matches!(token.state, State::LoggedOut).then_some(token.version)
+        (matches!(token.state, State::LoggedOut) || token.has_expired()).then_some(token.version)
     }
 
     /// Forgets the token, if `seen` is still the current one. Requests then wait for a login.
@@ -316,9 +334,10 @@ impl Tokens {
         mut refusal: OwnedMutexGuard<Option<Refusal>>,
     ) -> Result<()> {
         let next = granted.and_then(|granted| self.current().next(op, granted));
-        let renewed = next.map(|token| {
+        let renewed = next.map(|mut token| {
             if let Some(lifetime) = token.remaining_lifetime().filter(|lifetime| *lifetime >= MIN_PLANNED_LIFETIME) {
                 self.plan_renewal(token.version, lifetime);
+                token.expires_at = Some(SuspendAwareInstant::now().plus(lifetime - EXPIRY_MARGIN));
             }
             self.current.store(Arc::new(token));
         });

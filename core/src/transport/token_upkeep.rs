@@ -10,7 +10,6 @@ use super::http2::connection::Connection;
 use super::probe;
 use super::timing::{OVERTAKE_FACTOR, SILENCE_TIMEOUT, UNANSWERED_TOKEN_PAUSE};
 use super::token::Token;
-use super::traffic_class::TrafficClass;
 use crate::time::{Deadline, SuspendAwareInstant};
 
 impl Transport {
@@ -55,7 +54,7 @@ impl Transport {
                 continue;
             };
             checked_at = SuspendAwareInstant::now();
-            let connection = endpoint.connections().connection(TrafficClass::Unary);
+            let connection = endpoint.unary();
             let deadline = Deadline::after(self.0.token_renewal_timeout + 2 * OVERTAKE_FACTOR * self.slowness());
             if deadline.run_within(self.is_unanswered(&connection, &token)).await.unwrap_or(false) {
                 self.replace_unanswered(&token).await;

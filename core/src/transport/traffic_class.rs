@@ -1,14 +1,16 @@
-//! The three classes of traffic. Each has its own connection, so that streams with much or unread data never delay a
-//! keep-alive.
+//! The classes of traffic. Each has its own connection, so that streams with much or unread data never delay a
+//! keep-alive. Only the requests of a quiet client share that of the watches (`endpoint/sharing.rs`).
 
 use crate::wire::{AuthenticateRequest, Request};
 
-/// The class of a request, determined by its path.
+/// The class of a request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum TrafficClass {
     /// Unary requests, and everything else.
     Unary,
     Watch,
+    /// A watch of `Client::raw()`. If nobody reads it, it blocks its connection.
+    RawWatch,
     KeepAlive,
 }
 
@@ -16,9 +18,10 @@ pub(super) const KEEP_ALIVE: &str = "/etcdserverpb.Lease/LeaseKeepAlive";
 pub(super) const WATCH: &str = "/etcdserverpb.Watch/Watch";
 
 impl TrafficClass {
-    pub(super) fn of(path: &str) -> Self {
+    /// The class of a request of `Client::raw()`.
+    pub(super) fn of_raw(path: &str) -> Self {
         match path {
-            WATCH => Self::Watch,
+            WATCH => Self::RawWatch,
             KEEP_ALIVE => Self::KeepAlive,
             _ => Self::Unary,
         }

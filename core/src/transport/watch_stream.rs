@@ -7,6 +7,7 @@ use std::future::Future;
 use std::pin::Pin;
 use std::sync::Arc;
 use std::task::{Context, Poll, ready};
+use std::time::Duration;
 
 use bytes::{Buf, Bytes};
 use futures_util::TryFutureExt;
@@ -23,7 +24,7 @@ use tonic_prost::{ProstCodec, ProstEncoder};
 use super::attempt::Attempt;
 use super::error_class;
 use super::handle::Transport;
-use super::health::{EndpointId, Health, HealthSignal};
+use super::health::{EndpointId, Health, HealthSignal, HealthState};
 use super::member_check;
 use super::router::{Router, route};
 use super::timing::{MEMBER_CHECK_INTERVAL, PROXY_CHECK_INTERVAL, SILENCE_TIMEOUT};
@@ -135,6 +136,18 @@ impl StreamPlacement {
         self.attempt.target().map(|target| target.token)
     }
 
+    /// Whether a new watch needs a new stream, because etcd may refuse the token of this one.
+    pub(crate) fn has_outdated_jwt(&self) -> bool {
+        self.transport.0.router.has_outdated_jwt(&self.attempt)
+    }
+
+    /// Whether an answer that is missing for `waited` may be behind large requests on the same connection. Those cause
+    /// probes, which show a real failure.
+    pub(crate) fn may_wait_behind_requests(&self, waited: Duration) -> bool {
+        let target = self.attempt.target().filter(|target| target.endpoint.state() != HealthState::Down);
+        target.is_some_and(|target| target.connection.load_explains_delay(waited))
+    }
+
     /// Whether the stream is at the preferred endpoint.
     pub(crate) fn is_at_preferred_endpoint(&self) -> bool {
         self.endpoint().is_some_and(|endpoint| self.transport.0.router.picker.affinity.endpoint() == Some(endpoint))
@@ -184,13 +197,14 @@ impl StreamPlacement {
         let mut signal = HealthSignal::Failed;
         loop {
             self.attempt.target().inspect(|target| target.endpoint.report(signal));
+            // The stream's endpoint is suspect now, so this is another one if there is any.
+            router.picker.pick_for_probe().inspect(|endpoint| endpoint.report(HealthSignal::ProbeRequested));
             let overtaken = router.shared.wait_for_health(|health| health.overtaken_at(since));
             if tokio::time::timeout(SILENCE_TIMEOUT + self.transport.slowness(), overtaken).await.is_ok() {
                 return;
             }
             // A probe that was in flight already does not count, and the endpoint may have been down before.
             signal = HealthSignal::ProbeRequested;
-            router.picker.pick_for_probe().inspect(|endpoint| endpoint.report(signal));
         }
     }
 
@@ -231,7 +245,7 @@ async fn open(
     body: impl futures_core::Stream<Item = WatchRequest> + Send + 'static,
 ) -> Result<Response<Streaming<WatchResponse>>, Status> {
     let route = tower::service_fn(move |request| {
-        let sending = route(Arc::clone(&router), request, Arc::clone(&attempt), |_| {});
+        let sending = route(Arc::clone(&router), request, TrafficClass::Watch, Arc::clone(&attempt), |_| {});
         let attempt = Arc::clone(&attempt);
         let sending = sending.map_ok(|response| response.map(|inner| ObservedBody { inner, attempt }));
         // Boxed to keep the type of this function's future simple enough for the compiler to box it as well.

@@ -191,6 +191,9 @@ impl Task {
             pin!(restore_check.is_restored(self.watches.values().next().map(Subscription::first_key)));
 
         loop {
+            if !requests.creations.is_empty() && placement.has_outdated_jwt() {
+                return Err(unavailable("a new watch needs a stream with a new token"));
+            }
             let (overdue, next_restart) = (self.next_creation_deadline(&mut requests), requests.next_restart());
             let sending = async {
                 if let Some(id) = requests.cancellations.front() {
@@ -386,6 +389,9 @@ impl Task {
             self.warned_of_unanswered_creations &= !response.created;
             match self.watches.get_mut(&id) {
                 Some(watch) => {
+                    if response.created && !response.canceled {
+                        self.transport.record_readable_key(watch.key());
+                    }
                     let progress = watch.handle_response(response, ids.server_assigns_ids());
                     if !requests.follow_up(id, progress) {
                         self.watches.remove(&id);

@@ -94,7 +94,12 @@ impl Subscription {
 
     /// The first key of its range, which the user may read, and the client with which to read it.
     pub(super) fn first_key(&self) -> (KvClient, Range) {
-        (self.watches.0.kv_client.clone(), Range::key(self.buffer.target.key.as_slice()))
+        (self.watches.0.kv_client.clone(), Range::key(self.key()))
+    }
+
+    /// The first key of its range.
+    pub(super) fn key(&self) -> &[u8] {
+        &self.buffer.target.key
     }
 
     pub(super) fn has_server_watch(&self) -> bool {

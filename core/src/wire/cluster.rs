@@ -67,7 +67,7 @@ impl Request for RawMessage {
     type Response = Self;
 
     fn method(&self) -> Method {
-        Method { path: self.path, ..Self::METHOD }
+        Method { path: self.path, is_raw: true, ..Self::METHOD }
     }
 }
 

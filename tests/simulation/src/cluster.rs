@@ -372,6 +372,12 @@ impl Cluster {
         }
     }
 
+    /// How many connections of a client are open, and how many it has ever opened.
+    pub(crate) fn connections(&self, client: &str) -> (usize, usize) {
+        let of_members = self.0.members.iter().map(|member| member.paths.for_client(client).connections());
+        of_members.fold((0, 0), |sum, (open, opened)| (sum.0 + open, sum.1 + opened))
+    }
+
     /// Connects `client` to `member`. Returns the client's end and the member's end of the connection.
     pub(crate) async fn connect(&self, client: &str, member: usize) -> io::Result<(ConnectionEnd, ConnectionEnd)> {
         let path = self.0.members.get(member).ok_or(io::ErrorKind::AddrNotAvailable)?.paths.for_client(client);

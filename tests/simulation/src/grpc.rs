@@ -42,7 +42,12 @@ impl Requests {
                     return Some(message);
                 }
             }
-            let data = self.body.data().await?.ok()?;
+            let data = self.body.data().await?;
+            // A watch stream can only be cancelled.
+            if data.is_err() && self.method != "Watch" {
+                log::count_failure();
+            }
+            let data = data.ok()?;
             // Fails only if the stream has ended.
             self.body.flow_control().release_capacity(data.len()).ok()?;
             self.buffer.extend_from_slice(&data);
@@ -91,6 +96,7 @@ impl Responses {
     /// Ends the stream. An error comes in the headers if nothing was sent before, as etcd does it without TLS.
     pub(crate) fn finish(mut self, result: Result<(), RpcError>) -> Result<(), Disconnected> {
         if let Err(rpc_error) = result {
+            log::count_failure();
             log::message(self.member, &format!("> {}", self.method), rpc_error.message.as_bytes());
         }
         let status = Some(result.err().unwrap_or(RpcError { code: 0, message: "" }));

@@ -12,6 +12,7 @@ thread_local! {
     static CHECKSUM: Cell<u64> = const { Cell::new(0xcbf2_9ce4_8422_2325) };
     static MESSAGES: Cell<u64> = const { Cell::new(0) };
     static REQUESTS: Cell<u64> = const { Cell::new(0) };
+    static FAILURES: Cell<u64> = const { Cell::new(0) };
     static LINES: RefCell<Option<Vec<String>>> = const { RefCell::new(None) };
     static KEEPS_MESSAGES: Cell<bool> = const { Cell::new(false) };
 }
@@ -56,6 +57,15 @@ pub(crate) fn message_count() -> u64 {
 /// The number of requests so far, without lease renewals.
 pub(crate) fn requests() -> u64 {
     REQUESTS.get()
+}
+
+/// How many requests etcd would have counted as failed, or logged, so far.
+pub(crate) fn failures() -> u64 {
+    FAILURES.get()
+}
+
+pub(crate) fn count_failure() {
+    FAILURES.set(FAILURES.get() + 1);
 }
 
 /// Records a message. `label` is `< METHOD` for a request to etcd, and `> METHOD` for a response.

@@ -44,6 +44,7 @@ struct PathState {
     /// How long each byte takes on a connection. Zero for an unlimited bandwidth.
     byte_time: Duration,
     connections: Vec<Weak<Mutex<Wire>>>,
+    opened_connections: usize,
 }
 
 /// A direction of a path.
@@ -70,6 +71,12 @@ impl Path {
         locked(&self.state).byte_time = byte_time;
     }
 
+    /// How many connections are open, and how many were ever opened.
+    pub(crate) fn connections(&self) -> (usize, usize) {
+        let state = locked(&self.state);
+        (state.connections.iter().filter(|wire| wire.strong_count() == 2).count(), state.opened_connections)
+    }
+
     /// Breaks all connections. What is in transit is lost.
     pub(crate) fn reset(&self) {
         for connection in std::mem::take(&mut locked(&self.state).connections) {
@@ -90,6 +97,7 @@ impl Path {
             }
         }
         let wire = Arc::default();
+        locked(&self.state).opened_connections += 1;
         locked(&self.state).connections.retain(|connection| connection.strong_count() > 0);
         locked(&self.state).connections.push(Arc::downgrade(&wire));
         let end = |receives| ConnectionEnd { path: Arc::clone(self), wire: Arc::clone(&wire), receives, timer: None };

@@ -9,6 +9,7 @@ mod addresses;
 mod config;
 mod discovery;
 mod election;
+mod failover;
 mod fleet;
 mod gets;
 mod healthy;
@@ -21,6 +22,7 @@ mod lock;
 mod loss;
 mod lossless;
 mod member;
+mod ordinary;
 mod pages;
 mod progress;
 mod quiet;
@@ -91,6 +93,21 @@ pub const ALL: &[Scenario] = &[
                 Settings { auth_token_ttl: settings.auth_token_ttl.and(Some(TOKEN_TTL)), ..settings },
                 links::run,
             )
+        },
+    },
+    Scenario {
+        name: "failover",
+        run: |options, settings| {
+            let auth_token_ttl = settings.auth_token_ttl.and(Some(TOKEN_TTL));
+            run(options, Settings { members: 3, auth_token_ttl, ..settings }, failover::run)
+        },
+    },
+    Scenario {
+        name: "ordinary",
+        run: |options, settings| {
+            let auth_token_ttl = settings.auth_token_ttl.and(Some(TOKEN_TTL));
+            let permitted_prefix = if options.seed.is_multiple_of(3) { ordinary::SERVICES } else { "" };
+            run(options, Settings { auth_token_ttl, permitted_prefix, ..settings }, ordinary::run)
         },
     },
 ];

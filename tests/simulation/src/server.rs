@@ -14,6 +14,7 @@ use http::Request;
 
 use crate::cluster::Cluster;
 use crate::grpc::{Disconnected, Requests, Responses};
+use crate::log;
 use crate::network::ConnectionEnd;
 use crate::rpc_error::{self, RpcError};
 use crate::store::Store;
@@ -54,6 +55,9 @@ async fn respond(member: Member, request: Request<RecvStream>, sender: SendRespo
         }
         "Watch" => watch::serve(member, requests, responses).await,
         "LeaseKeepAlive" => member.keep_alive(requests, responses).await,
+        _ if head.headers.contains_key("hasleader") && member.cluster.has_lost_leader(member.index) => {
+            responses.finish(Err(rpc_error::NO_LEADER))
+        }
         method => member.respond_unary(method, requests, responses).await,
     };
 }
@@ -172,7 +176,7 @@ impl Member {
     }
 
     async fn caller(&self) -> Result<Caller, RpcError> {
-        self.cluster.identify(self.index, self.token.as_deref()).await
+        self.cluster.identify(self.index, self.token.as_deref()).await.inspect_err(|_| log::count_failure())
     }
 
     /// The revision to read at: a serializable read takes what this member has applied.

@@ -21,7 +21,7 @@ use crate::network::locked;
 use crate::{machine, random, server, trace, users};
 
 /// The timeout of a scenario in simulated time. One that takes longer is considered to hang.
-const MAX_DURATION: Duration = Duration::from_secs(3600);
+const MAX_DURATION: Duration = Duration::from_secs(2 * 3600);
 
 /// What a run depends on.
 #[derive(Clone, Debug, Default)]

@@ -4,7 +4,7 @@
 use std::time::Duration;
 
 use gocore_etcd_core::{Client, ClientConfig, KvView, Range};
-use gocore_etcd_tests::{Cluster, ClusterOptions, GrpcProxy, Proxy, Server, ServerOptions, eventually, needs};
+use gocore_etcd_tests::{Cluster, ClusterOptions, GrpcProxy, Log, Proxy, Server, ServerOptions, eventually, needs};
 use tokio::time::timeout;
 
 use crate::fixtures::{WAIT_TIMEOUT, client, client_of, connect_with};
@@ -152,18 +152,36 @@ async fn a_view_leaves_a_member_that_gets_heartbeats_but_no_changes() {
     until_it_has(&view, 2).await;
 }
 
-#[tokio::test]
-async fn a_view_behind_the_grpc_proxy_is_not_current_while_only_reads_pass() {
-    let server = Server::plain().await;
+async fn behind_a_proxy_with_two_paths(server: &Server) -> (GrpcProxy, [Proxy; 2], Client, KvView) {
     let paths = [(); 2].map(|()| Proxy::start(server.address()));
     // The proxy's watches can only take the first path.
     paths[1].refuse();
-    let proxy = GrpcProxy::start_for(&server, &paths.each_ref().map(Proxy::address), []).await;
+    let proxy = GrpcProxy::start_for(server, &paths.each_ref().map(Proxy::address), []).await;
     let client = client([proxy.endpoint()]).await;
     let view = live_view(&client).await;
     paths[1].end_fault();
     let uses_both = async || (paths[1].traffic().open > 0).then_some(());
     eventually(3 * WAIT_TIMEOUT, "the proxy uses both paths", uses_both).await;
+    (proxy, paths, client, view)
+}
+
+#[tokio::test]
+async fn a_view_behind_the_grpc_proxy_is_not_current_while_only_reads_pass() {
+    let server = Server::plain().await;
+    let (_proxy, paths, _client, view) = behind_a_proxy_with_two_paths(&server).await;
     paths[0].hold_responses();
     eventually(LONG_TIMEOUT, "the view is behind", async || (!view.age().is_zero()).then_some(())).await;
+}
+
+#[tokio::test]
+async fn a_snapshot_that_a_proxy_has_passed_to_a_frozen_member_is_recognized_as_lost() {
+    let server = Server::plain().await;
+    let (_proxy, paths, client, _view) = behind_a_proxy_with_two_paths(&server).await;
+    let log = Log::capture("gocore_etcd_core=debug");
+    paths[1].hold_responses();
+    eventually(LONG_TIMEOUT, "a snapshot takes the second path", async || {
+        until_it_has(&client.kv().view(Range::prefix("/flags/")).expect("view"), 1).await;
+        log.lines(&["a proxy loses requests"]).pop()
+    })
+    .await;
 }

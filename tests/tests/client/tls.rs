@@ -183,7 +183,7 @@ async fn a_renewed_client_certificate_is_used_by_the_next_connection_and_a_broke
         }
     };
     tokio::select! {
-        _ = log.until(WAIT_TIMEOUT, &["DEBUG", "received fatal alert"]) => {}
+        _ = log.until(WAIT_TIMEOUT, &["WARN", "received fatal alert"]) => {}
         () = refused_reads => {}
     }
     renew(&pki.client);

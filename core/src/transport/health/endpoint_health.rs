@@ -31,8 +31,8 @@ pub(super) struct EndpointHealth {
     pub(super) last_answer: Option<Answer>,
     /// The shorter time of the last two answers. A single long one may have waited for the end of an outage.
     pub(super) round_trip: Option<Duration>,
-    /// When the connection for unary requests last got a response.
-    pub(super) responded_at: Option<SuspendAwareInstant>,
+    /// When it has last answered only some of several equal requests.
+    pub(super) lost_request_at: Option<SuspendAwareInstant>,
     pub(super) request_silent_at: Option<SuspendAwareInstant>,
     pub(super) stream_silent_at: Option<SuspendAwareInstant>,
     pub(super) refused_token: Option<TokenVersion>,
@@ -54,7 +54,7 @@ impl EndpointHealth {
             last_requested_probe: SuspendAwareInstant::ZERO,
             last_answer: None,
             round_trip: None,
-            responded_at: None,
+            lost_request_at: None,
             request_silent_at: None,
             stream_silent_at: None,
             refused_token: None,
@@ -96,7 +96,7 @@ impl EndpointHealth {
         }
         // A second probe shows whether all answers are so slow now.
         self.due = (answer.took > 2 * previous.max(QUICK_ROUND_TRIP)).then_some(now);
-        (self.state, self.failures, self.responded_at) = (HealthState::Healthy, 0, Some(now));
+        (self.state, self.failures) = (HealthState::Healthy, 0);
         (self.stalled_since, self.no_quorum_since, self.awaits_failover) = (None, None, false);
     }
 

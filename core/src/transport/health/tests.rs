@@ -139,6 +139,17 @@ fn a_login_is_copied_for_a_quick_endpoint_and_not_for_a_slow_one() {
 }
 
 #[test]
+fn a_snapshot_is_lost_only_where_other_requests_are_and_after_doubling_pauses() {
+    let mut health = healthy();
+    let snapshot = SlowRequest { attempts: 1, endpoint: A, silent_since: at(0), is_overtaken: false };
+    health.record_lost_request(B, at(0));
+    assert!(!health.is_probably_lost(snapshot, 0, at(5000)));
+    health.record_lost_request(A, at(0));
+    let is_lost = |times, now| health.is_probably_lost(snapshot, times, at(now));
+    assert!(is_lost(0, 1000) && !is_lost(2, 3999) && is_lost(2, 4000) && !is_lost(0, 10_000));
+}
+
+#[test]
 fn the_pause_after_a_failed_login_grows_with_the_failures_and_with_its_duration() {
     let mut health = healthy();
     for (took, pause) in [(0, 250), (0, 500), (0, 1000), (0, 2000), (0, 4000), (0, 4000), (40, 20_000)] {

@@ -6,7 +6,8 @@
 use std::future::{Future, poll_fn};
 use std::pin::Pin;
 use std::sync::{Arc, Mutex};
-use std::task::Poll;
+use std::task::{Context, Poll, Waker};
+use std::time::Duration;
 
 use bytes::{Bytes, BytesMut};
 use futures_util::future::BoxFuture;
@@ -26,6 +27,7 @@ use super::message_body::{Incoming, OutgoingBody, Upload, poll_capacity, remove_
 use super::target::Target;
 use super::unsent_message::UnsentMessage;
 use crate::sync::locked;
+use crate::time::SuspendAwareInstant;
 use crate::wire;
 
 /// Clones share the connection. It is closed when the last clone is dropped and the last response has been read.
@@ -58,6 +60,58 @@ impl Connection {
     /// Whether `other` is a clone of this connection.
     pub(in crate::transport) fn is_same(&self, other: &Self) -> bool {
         Arc::ptr_eq(&self.0, &other.0)
+    }
+
+    /// A connection like this one that starts on the socket of `other`, if that is open. The socket has not passed the
+    /// admission check. Once it takes no more requests, each of the two connects by itself.
+    pub(in crate::transport) fn on_socket_of(&self, other: &Self) -> Option<Self> {
+        let (target, admission) = (Arc::clone(&self.0.target), self.0.admission.clone());
+        let dialled = Mutex::new(locked(&other.0.dialled).clone());
+        Some(Self(Arc::new(Inner { target, admission, dialled }))).filter(Self::is_open)
+    }
+
+    pub(in crate::transport) fn shares_socket_with(&self, other: &Self) -> bool {
+        self.liveness().zip(other.liveness()).is_some_and(|(own, other)| Arc::ptr_eq(&own, &other))
+    }
+
+    /// When data last arrived; ZERO if it is not connected.
+    pub(in crate::transport) fn last_received_at(&self) -> SuspendAwareInstant {
+        self.read_established(|http2| http2.liveness.last_received_at()).unwrap_or(SuspendAwareInstant::ZERO)
+    }
+
+    /// Whether a request would be sent without connecting. After a GOAWAY it would not, although streams continue.
+    pub(in crate::transport) fn is_open(&self) -> bool {
+        let is_open = |Http2 { requests, liveness }: &Http2| {
+            let is_ready = |mut requests: SendRequest<Bytes>| {
+                matches!(requests.poll_ready(&mut Context::from_waker(Waker::noop())), Poll::Ready(Ok(())))
+            };
+            !liveness.trusted_for(self.0.target.slowness()).is_zero()
+                && requests.load().as_deref().cloned().is_some_and(is_ready)
+        };
+        self.read_established(is_open).unwrap_or(false)
+    }
+
+    /// Whether a message that has been unanswered for `waited` may be waiting behind large requests or their responses.
+    pub(in crate::transport) fn load_explains_delay(&self, waited: Duration) -> bool {
+        self.liveness().is_some_and(|liveness| liveness.load.explains_delay(waited))
+    }
+
+    /// Returns when its present socket carries too much to be shared, or at once if it has none.
+    pub(in crate::transport) fn wait_until_busy(&self) -> impl Future<Output = ()> + use<> {
+        let liveness = self.liveness();
+        async move {
+            if let Some(liveness) = liveness {
+                liveness.load.wait_until_busy().await;
+            }
+        }
+    }
+
+    fn liveness(&self) -> Option<Arc<Liveness>> {
+        self.read_established(|http2| Arc::clone(&http2.liveness))
+    }
+
+    fn read_established<T>(&self, read: impl FnOnce(&Http2) -> T) -> Option<T> {
+        locked(&self.0.dialled).as_ref()?.borrow().as_ref()?.as_ref().ok().map(read)
     }
 
     /// Connects, if that is necessary.
@@ -112,7 +166,17 @@ impl Connection {
         request: &R,
         max_len: usize,
     ) -> Result<BytesMut, Status> {
-        let mut head = grpc::head(R::METHOD.path);
+        self.call_with_head(grpc::head(R::METHOD.path), token, request, max_len).await
+    }
+
+    /// As [`call`](Self::call), with a head that has further headers.
+    pub(in crate::transport) async fn call_with_head(
+        &self,
+        mut head: Request<()>,
+        token: Option<&HeaderValue>,
+        request: &impl wire::Request,
+        max_len: usize,
+    ) -> Result<BytesMut, Status> {
         if let Some(token) = token {
             head.headers_mut().insert("token", token.clone());
         }

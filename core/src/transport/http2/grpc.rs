@@ -4,7 +4,7 @@ use std::future::poll_fn;
 use std::pin::Pin;
 
 use bytes::{Buf, BufMut, Bytes, BytesMut};
-use http::{HeaderMap, HeaderValue, Request, Response, StatusCode, Uri, header};
+use http::{HeaderMap, HeaderName, HeaderValue, Request, Response, StatusCode, Uri, header};
 use http_body::Body;
 use prost::Message;
 use tonic::{Code, Status};
@@ -28,6 +28,11 @@ pub(in crate::transport) fn head(method: &'static str) -> Request<()> {
     headers.insert(header::CONTENT_TYPE, HeaderValue::from_static("application/grpc"));
     *head.headers_mut() = headers;
     head
+}
+
+/// Makes a member without a leader refuse the request, or end the stream. Otherwise it would stay silent.
+pub(in crate::transport) fn require_leader(headers: &mut HeaderMap) {
+    headers.insert(HeaderName::from_static("hasleader"), HeaderValue::from_static("true"));
 }
 
 /// Encodes a message with its prefix. None if the result has 2 GiB or more, which h2 does not accept.

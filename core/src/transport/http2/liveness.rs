@@ -9,6 +9,7 @@ use tokio::time::{Instant, sleep, sleep_until, timeout_at};
 use tower::BoxError;
 
 use super::check::LivenessCheck;
+use super::load::Load;
 use crate::time::{MAX_TIMER_DELAY, SuspendAwareInstant};
 use crate::transport::timing::{IDLE_CONNECTION_TIMEOUT, MIN_BYTES_PER_SECOND, Slowness};
 
@@ -28,6 +29,7 @@ pub(in crate::transport) struct Liveness {
     last_received_at: AtomicU64,
     /// By how many milliseconds the requests in flight extend the timeout of a ping.
     extension_millis: AtomicU64,
+    pub(super) load: Load,
 }
 
 /// There was no response to a ping.
@@ -45,6 +47,7 @@ impl Liveness {
             is_unresponsive: AtomicBool::new(false),
             last_received_at: AtomicU64::new(SuspendAwareInstant::now().as_nanos()),
             extension_millis: AtomicU64::new(0),
+            load: Load::default(),
         })
     }
 
@@ -54,7 +57,7 @@ impl Liveness {
         if self.in_flight.fetch_add(1, Ordering::Relaxed) == 0 && was_answered {
             self.waiting_since.store(self.elapsed_nanos(), Ordering::Relaxed);
         }
-        InFlightRequest(self, 0)
+        InFlightRequest { liveness: self, extension_millis: 0, size: 0 }
     }
 
     /// The nanoseconds since `created_at`.
@@ -67,9 +70,13 @@ impl Liveness {
         self.last_received_at.store(SuspendAwareInstant::now().as_nanos(), Ordering::Relaxed);
     }
 
+    pub(super) fn last_received_at(&self) -> SuspendAwareInstant {
+        SuspendAwareInstant::from_nanos(self.last_received_at.load(Ordering::Relaxed))
+    }
+
     /// For how much longer the connection may take new requests, if nothing arrives.
     pub(super) fn trusted_for(&self, slowness: &Slowness) -> Duration {
-        let silence = SuspendAwareInstant::from_nanos(self.last_received_at.load(Ordering::Relaxed)).elapsed();
+        let silence = self.last_received_at().elapsed();
         (IDLE_CONNECTION_TIMEOUT + slowness.get()).saturating_sub(silence)
     }
 
@@ -141,11 +148,18 @@ impl Liveness {
 }
 
 /// A request in flight on a connection, counted until it is dropped, with its part of `extension_millis`.
-pub(in crate::transport) struct InFlightRequest(Arc<Liveness>, u64);
+pub(in crate::transport) struct InFlightRequest {
+    liveness: Arc<Liveness>,
+    extension_millis: u64,
+    /// The bytes of its message; 0 for a stream.
+    size: usize,
+}
 
 impl InFlightRequest {
     /// Lets a ping wait until a message of this size can have been sent.
     pub(super) fn allow_for_upload(&mut self, bytes: usize) {
+        self.size = bytes;
+        self.liveness.load.begin_request(bytes);
         self.extend_ping_timeout(bytes as u64 * 1000 / MIN_BYTES_PER_SECOND);
     }
 
@@ -155,30 +169,35 @@ impl InFlightRequest {
     }
 
     fn extend_ping_timeout(&mut self, millis: u64) {
-        self.1 += millis;
-        self.0.extension_millis.fetch_add(millis, Ordering::Relaxed);
+        self.extension_millis += millis;
+        self.liveness.extension_millis.fetch_add(millis, Ordering::Relaxed);
     }
 
     /// Whether at most `limit` requests are in flight.
     pub(in crate::transport) fn is_within_stream_limit(&self, limit: usize) -> bool {
-        self.0.in_flight.load(Ordering::Relaxed) <= limit
+        self.liveness.in_flight.load(Ordering::Relaxed) <= limit
     }
 
     /// Records that a part of the response arrived.
     pub(in crate::transport) fn mark_received(&self) {
-        self.0.mark_received();
+        self.liveness.mark_received();
+    }
+
+    pub(super) fn count_received(&self, bytes: usize) {
+        self.liveness.load.record_received(bytes, self.size == 0);
     }
 
     /// Why the request failed. h2 does not know that this side closed the connection after a ping without a response.
     pub(in crate::transport) fn failure_cause(&self, error: h2::Error) -> BoxError {
-        if self.0.is_unresponsive.load(Ordering::Relaxed) { Box::new(PingTimeout) } else { Box::new(error) }
+        if self.liveness.is_unresponsive.load(Ordering::Relaxed) { Box::new(PingTimeout) } else { Box::new(error) }
     }
 }
 
 impl Drop for InFlightRequest {
     fn drop(&mut self) {
-        self.0.extension_millis.fetch_sub(self.1, Ordering::Relaxed);
-        self.0.in_flight.fetch_sub(1, Ordering::Relaxed);
+        self.liveness.load.end_request(self.size);
+        self.liveness.extension_millis.fetch_sub(self.extension_millis, Ordering::Relaxed);
+        self.liveness.in_flight.fetch_sub(1, Ordering::Relaxed);
     }
 }
 

@@ -3,6 +3,7 @@
 //! - `target`, `socket`, `tls_alert_stream`, `handshake_pause`: the address of an endpoint; TCP and TLS streams to it
 //! - `dialer`: establishes a connection and runs it
 //! - `liveness`, `check`: detection of dead connections, by pings or by requests
+//! - `load`: how much a connection carries
 //! - `ping_ack_delay`: delays acknowledgements of pings, so that they share a write with the next request
 //! - `connection`: sends requests, and connects when necessary
 //! - `message_body`, `unsent_message`: the bodies sent and received; a message that can still be withdrawn
@@ -16,6 +17,7 @@ pub(super) mod failure;
 pub(super) mod grpc;
 mod handshake_pause;
 mod liveness;
+mod load;
 pub(super) mod message_body;
 mod ping_ack_delay;
 pub(crate) mod socket;

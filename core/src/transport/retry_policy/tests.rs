@@ -133,6 +133,7 @@ proptest! {
             prop_assert_eq!(policy.maybe_applied(in_flight as u32), unknown || in_flight > 0);
             match next {
                 RetryDecision::Stop => break,
+                RetryDecision::StartTwo => prop_assert!(false, "a write is sent twice"),
                 RetryDecision::Wait => prop_assert_eq!(in_flight, 1),
                 RetryDecision::Start | RetryDecision::Pause(_) | RetryDecision::NewToken => {
                     prop_assert!(!unknown, "sent again although its outcome is unknown");

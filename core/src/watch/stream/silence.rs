@@ -100,12 +100,20 @@ impl Task {
         placement: &StreamPlacement,
         requests: &mut Requests,
     ) -> Option<T> {
+        let (mut answer, overdue_at) = (pin!(answer), SuspendAwareInstant::now());
+        while placement.may_wait_behind_requests(HEARTBEAT_TIMEOUT + overdue_at.elapsed()) {
+            // The answer follows the end of those requests.
+            if let Ok(answer) = timeout(HEARTBEAT_TIMEOUT, &mut answer).await {
+                requests.not_before = Some(Deadline::after(STREAM_TIMEOUT));
+                return Some(answer);
+            }
+        }
         let disconnect = |watch: &mut Subscription| {
             watch.mark_unresponsive(since);
             watch.set_connected(false);
         };
         self.watches.values_mut().for_each(disconnect);
-        let (mut answer, mut overtaken) = (pin!(answer), pin!(placement.wait_until_overtaken()));
+        let mut overtaken = pin!(placement.wait_until_overtaken());
         let answer = loop {
             tokio::select! {
                 biased;
@@ -141,7 +149,7 @@ impl Task {
         let (transport, deadline) = (&self.transport, Deadline::after(HEARTBEAT_TIMEOUT));
         let is_response_dropped = !transport.is_unreachable()
             && transport.is_answering(deadline).await
-            && (ids.server_assigns_ids() || transport.is_grpc_proxy(deadline).await);
+            && (ids.server_assigns_ids() || transport.is_grpc_proxy(deadline).await.unwrap_or(false));
         if !is_response_dropped {
             return false;
         }

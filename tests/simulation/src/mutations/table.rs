@@ -42,11 +42,11 @@ pub const ALL: &[Mutation] = &[
         new: "if MUTATED { i64::MAX } else { revision.saturating_add(1) }",
     },
     Mutation {
-        name: "change-skipped-at-resume",
-        scenario: "watch",
-        file: "watch/cursor.rs",
-        old: "i64::from(self.starts_early)).max(1)",
-        new: "i64::from(self.starts_early)).max(1) + 2 * i64::from(MUTATED)",
+        name: "busy-connection-shared",
+        scenario: "links",
+        file: "transport/endpoint/sharing.rs",
+        old: "busy, if ",
+        new: "busy, if !MUTATED && ",
     },
     Mutation {
         name: "change-reported-again-at-resume",
@@ -56,11 +56,25 @@ pub const ALL: &[Mutation] = &[
         new: "change.revision() >= self.next || MUTATED",
     },
     Mutation {
+        name: "change-skipped-at-resume",
+        scenario: "watch",
+        file: "watch/cursor.rs",
+        old: "i64::from(self.starts_early)).max(1)",
+        new: "i64::from(self.starts_early)).max(1) + 2 * i64::from(MUTATED)",
+    },
+    Mutation {
         name: "changes-dropped-at-a-pause",
         scenario: "lossless",
         file: "watch/buffer.rs",
         old: "queue.interruption = Some(Box::new(interruption));",
         new: "queue.interruption = Some(Box::new(interruption)); queue.changes.retain(|_| !MUTATED);",
+    },
+    Mutation {
+        name: "check-without-a-token",
+        scenario: "ordinary",
+        file: "transport/endpoint/checks.rs",
+        old: "|_| is_valid",
+        new: "|_| is_valid && !MUTATED",
     },
     Mutation {
         name: "closed-without-cleanup",
@@ -82,6 +96,13 @@ pub const ALL: &[Mutation] = &[
         file: "watch/cursor.rs",
         old: "first == self.next && server",
         new: "first == self.next && !MUTATED && server",
+    },
+    Mutation {
+        name: "connection-not-shared",
+        scenario: "ordinary",
+        file: "transport/endpoint/sharing.rs",
+        old: "|_| may_share",
+        new: "|_| may_share && !MUTATED",
     },
     Mutation {
         name: "current-while-disconnected",
@@ -145,6 +166,13 @@ pub const ALL: &[Mutation] = &[
         file: "transport/authentication.rs",
         old: "refusals == MAX_RENEWALS",
         new: "refusals == MAX_RENEWALS || MUTATED",
+    },
+    Mutation {
+        name: "heartbeat-behind-a-request-is-silence",
+        scenario: "links",
+        file: "watch/stream/silence.rs",
+        old: "while placement.may",
+        new: "while !MUTATED && placement.may",
     },
     Mutation {
         name: "history-recorded-over-a-newer-one",
@@ -272,6 +300,13 @@ pub const ALL: &[Mutation] = &[
         new: "if MUTATED { return Duration::ZERO; } (self.duration() / 50)",
     },
     Mutation {
+        name: "login-after-the-probe",
+        scenario: "ordinary",
+        file: "transport/connect.rs",
+        old: ", if self.has_user()",
+        new: ", if self.has_user() && !MUTATED",
+    },
+    Mutation {
         name: "misdirected-connection-kept",
         scenario: "addresses",
         file: "transport/probe.rs",
@@ -291,6 +326,13 @@ pub const ALL: &[Mutation] = &[
         file: "lock_queue/queue_entry.rs",
         old: "let withdrawal =",
         new: "let name = (!MUTATED).then_some(name); let withdrawal =",
+    },
+    Mutation {
+        name: "new-leader-ignored",
+        scenario: "failover",
+        file: "transport/retry.rs",
+        old: "*current > term",
+        new: "*current > term && !MUTATED",
     },
     Mutation {
         name: "new-token-not-used",
@@ -340,6 +382,13 @@ pub const ALL: &[Mutation] = &[
         file: "lock_queue/blockers.rs",
         old: "for blocker in blockers {",
         new: "for blocker in blockers.into_iter().take(if MUTATED { 1 } else { usize::MAX }) {",
+    },
+    Mutation {
+        name: "other-member-probed-late",
+        scenario: "failover",
+        file: "transport/watch_stream.rs",
+        old: "pick_for_probe()",
+        new: "pick_for_probe().filter(|_| !MUTATED)",
     },
     Mutation {
         name: "overwritten-instance-not-written-again",
@@ -403,6 +452,20 @@ pub const ALL: &[Mutation] = &[
         file: "lock_queue/mode.rs",
         old: "Some(writer) =>",
         new: "Some(_) if self == Self::Shared && MUTATED => Vec::new(), Some(writer) =>",
+    },
+    Mutation {
+        name: "renewal-with-an-old-jwt",
+        scenario: "ordinary",
+        file: "lease_client/stream.rs",
+        old: "stream.has_outdated_jwt()",
+        new: "stream.has_outdated_jwt() && !MUTATED",
+    },
+    Mutation {
+        name: "renewals-cancelled",
+        scenario: "ordinary",
+        file: "transport/keep_alive_stream.rs",
+        old: "if !is_healthy",
+        new: "if MUTATED || !is_healthy",
     },
     Mutation {
         name: "request-without-a-deadline",
@@ -518,6 +581,13 @@ pub const ALL: &[Mutation] = &[
         new: "_ if MUTATED => std::future::pending().await, _ => self.start_with_snapshot(why),",
     },
     Mutation {
+        name: "watch-with-an-old-jwt",
+        scenario: "ordinary",
+        file: "watch/stream.rs",
+        old: "placement.has_outdated_jwt()",
+        new: "placement.has_outdated_jwt() && !MUTATED",
+    },
+    Mutation {
         name: "write-of-an-owner-not-guarded",
         scenario: "healthy",
         file: "lock_queue/owner/writes.rs",
@@ -530,5 +600,12 @@ pub const ALL: &[Mutation] = &[
         file: "transport/retry_policy.rs",
         old: "_ if self.kind == CallKind::Write",
         new: "_ if self.kind == CallKind::Write && !MUTATED",
+    },
+    Mutation {
+        name: "write-without-a-leader",
+        scenario: "failover",
+        file: "transport/retry.rs",
+        old: "!method.is_raw",
+        new: "!method.is_raw && !MUTATED",
     },
 ];

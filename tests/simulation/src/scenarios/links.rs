@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use gocore_etcd_core::{Client, ClientConfig, Range};
+use gocore_etcd_core::{Client, ClientConfig, Range, WatchUpdate};
 use tokio::time::{sleep, timeout};
 
 use super::fleet::assert_normal_load;
@@ -17,9 +17,9 @@ const MAX_LAG: Duration = Duration::from_secs(30);
 
 pub(super) async fn run(world: World) {
     let has_three_members = world.cluster.member_count() == 3;
-    let fault = random::number(0..if has_three_members { 5 } else { 3 });
+    let fault = random::number(0..if has_three_members { 6 } else { 4 });
     let mut config = world.config(CLIENT);
-    if fault < 3 && random::happens(0.2) {
+    if fault < 4 && random::happens(0.2) {
         world
             .balancers
             .set("lb", (0..world.cluster.member_count()).map(|member| (world.cluster.clone(), member)).collect());
@@ -30,9 +30,10 @@ pub(super) async fn run(world: World) {
     sleep(random::millis(100..30_000)).await;
     match fault {
         0 => long_round_trips(&world, &client).await,
-        1 => large_snapshot(&world, &client).await,
-        2 => large_put(&world, &client).await,
-        3 => member_that_applies_nothing(&world, &client).await,
+        1 => beside_a_watch(&client, large_snapshot(&world, &client)).await,
+        2 => beside_a_watch(&client, large_put(&world, &client)).await,
+        3 => put_during_large_events(&world, &client).await,
+        4 => member_that_applies_nothing(&world, &client).await,
         _ => member_that_has_long_been_silent(&world, &client).await,
     }
     if !leadership.is_leader() {
@@ -67,10 +68,38 @@ fn throttle(world: &World, bytes: u32) -> Duration {
     duration
 }
 
-async fn large_snapshot(world: &World, client: &Client) {
-    for number in 0..10 {
-        client.kv().put(format!("routes/{number}"), vec![0; 50_000]).await.expect("etcd is healthy");
+/// The heartbeats of a watch may wait behind `transfer`, which is no disconnection.
+async fn beside_a_watch(client: &Client, transfer: impl Future<Output = ()>) {
+    let mut watch = client.kv().watch("quiet").expect("the client is open");
+    while watch.next().await.expect("etcd is healthy") != WatchUpdate::Connected(true) {}
+    tokio::select! {
+        () = transfer => {}
+        update = watch.next() => report_violation(format!("a large message has disturbed a watch: {update:?}")),
     }
+}
+
+/// Another client writes 500,000 bytes.
+async fn write_routes(world: &World) {
+    let writer = world.client("writer").await;
+    for number in 0..10 {
+        writer.kv().put(format!("routes/{number}"), vec![0; 50_000]).await.expect("etcd is healthy");
+    }
+}
+
+async fn put_during_large_events(world: &World, client: &Client) {
+    let view = client.kv().view(Range::prefix("routes/")).expect("the client is open");
+    sleep(Duration::from_secs(15)).await;
+    throttle(world, 500_000);
+    write_routes(world).await;
+    view.wait_synced(1).await.expect("the client is open");
+    sleep(Duration::from_millis(200)).await;
+    if let Err(error) = client.kv().with_timeout(Duration::from_secs(1)).put("k", "").await {
+        report_violation(format!("a put has waited behind the events of a watch: {error}"));
+    }
+}
+
+async fn large_snapshot(world: &World, client: &Client) {
+    write_routes(world).await;
     let duration = throttle(world, 500_000);
     let view = client.kv().view(Range::prefix("routes/")).expect("the client is open");
     if timeout(duration + Duration::from_secs(5), view.wait_synced(10)).await.is_err() {
@@ -85,7 +114,7 @@ async fn large_put(world: &World, client: &Client) {
     }
 }
 
-fn member_of_streams(client: &Client) -> usize {
+pub(super) fn member_of_streams(client: &Client) -> usize {
     client.status().endpoints.iter().position(|endpoint| endpoint.in_use).expect("the client has streams")
 }
 

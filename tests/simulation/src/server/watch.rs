@@ -91,8 +91,11 @@ pub(super) async fn serve(
             Some(Ok(PbWatchRequest { request_union: Some(request) })) => match request {
                 PbWatchRequestUnion::CreateRequest(create) => {
                     let range = KeyRange(create.key.clone(), create.range_end.clone());
-                    let permitted =
-                        member.caller().await.and_then(|caller| member.cluster.check_permission(caller, &[range]));
+                    let permitted = match create.start_revision {
+                        // etcd refuses this before it looks at the token.
+                        ..0 => Ok(()),
+                        _ => member.caller().await.and_then(|caller| member.cluster.check_permission(caller, &[range])),
+                    };
                     let is_empty = !matches!(create.range_end[..], [] | [0]) && create.key >= create.range_end;
                     if permitted.is_err() || is_empty {
                         let mut refused =

@@ -1,0 +1,78 @@
+//! An hour of a program that calls a distant etcd now and then, without faults. Its calls take no more round trips than
+//! their requests, it keeps its connections and its token, and etcd refuses nothing.
+
+use std::time::Duration;
+
+use gocore_etcd_core::{Client, Descriptor, Result};
+use tokio::time::{Instant, sleep};
+
+use super::TOKEN_TTL;
+use crate::world::{World, report_violation};
+use crate::{log, random, trace};
+
+/// A user who is limited to these keys may not read the key of the probes, nor take locks.
+pub(super) const SERVICES: &str = "/go-core/services/";
+const CLIENT: &str = "client";
+const HOUR: Duration = Duration::from_secs(3600);
+const ROUND_TRIP: Duration = Duration::from_millis(80);
+const PAUSE: Duration = Duration::from_secs(20);
+
+pub(super) async fn run(world: World) {
+    let cluster = &world.cluster;
+    let [registers, watches, has_lease, locks, has_jwts] = [(); 5].map(|()| random::happens(0.5));
+    let locks = locks && cluster.settings().permitted_prefix != SERVICES;
+    trace!("registers: {registers}, watches: {watches}, lease: {has_lease}, locks: {locks}, JWTs: {has_jwts}");
+    if has_jwts {
+        cluster.issue_jwts(TOKEN_TTL);
+    }
+    (0..cluster.member_count()).for_each(|member| cluster.delay(CLIENT, member, ROUND_TRIP / 2, 2 * HOUR));
+
+    // TCP, the cluster's id, the probe with the login, and the user's first requests.
+    let client = in_round_trips(4, "connecting", Client::connect(world.config(CLIENT))).await;
+    let register = client.register(Descriptor::new("api", "1", "10.0.0.5:80"), Duration::ZERO);
+    let instance = if registers { Some(in_round_trips(2, "register", register).await) } else { None };
+    let _lease = if has_lease { Some(in_round_trips(1, "a grant", client.lease(PAUSE)).await) } else { None };
+    let _view = watches.then(|| client.service_view("other").expect("the client is open"));
+    sleep(PAUSE).await;
+
+    let (started, failures) = (Instant::now(), log::failures());
+    // The first lock opens the connection of the watches.
+    let mut max_opened = cluster.connections(CLIENT).1 + usize::from(locks);
+    while started.elapsed() < HOUR {
+        // A JWT is renewed only while it is in use.
+        sleep(random::millis(if has_jwts { 45_000..60_000 } else { 45_000..600_000 })).await;
+        let (open, opened) = cluster.connections(CLIENT);
+        if open > 2 || opened > max_opened {
+            report_violation(format!("{open} connections are open, and {opened} were opened instead of {max_opened}"));
+        }
+        in_round_trips(1, "a get", client.kv().get(format!("{SERVICES}k"))).await;
+        if locks {
+            let lock = in_round_trips(3, "a lock", client.lock("job", Duration::ZERO)).await;
+            sleep(PAUSE).await;
+            in_round_trips(1, "an unlock", lock.unlock()).await;
+            // The connection for renewals closes after the last lease.
+            max_opened += usize::from(!registers && !has_lease);
+        }
+    }
+    if let Some(instance) = instance {
+        sleep(PAUSE).await;
+        in_round_trips(1, "deregister", instance.deregister()).await;
+    }
+    client.close().await.expect("etcd is healthy");
+    let max_logins = if has_jwts { 2 + 2 * started.elapsed().as_secs() / TOKEN_TTL.as_secs() } else { 1 };
+    sleep(PAUSE).await;
+    let (logins, failures) = (u64::from(cluster.logins()), log::failures() - failures);
+    if logins > max_logins || failures > 0 {
+        report_violation(format!("there were {logins} logins, and {failures} failures in etcd"));
+    }
+}
+
+async fn in_round_trips<T>(expected: u32, name: &str, call: impl Future<Output = Result<T>>) -> T {
+    let started = Instant::now();
+    let result = call.await.expect("etcd is healthy");
+    let round_trips = started.elapsed().div_duration_f64(ROUND_TRIP);
+    if round_trips.round() > f64::from(expected) {
+        report_violation(format!("{name} has taken {round_trips:.1} round trips instead of {expected}"));
+    }
+    result
+}

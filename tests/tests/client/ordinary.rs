@@ -1,0 +1,91 @@
+//! A healthy program that calls etcd now and then causes no failed request in etcd's metrics, and no warning in its log.
+//! Round trips and connections are counted in simulated time (`tests/simulation/src/scenarios/ordinary.rs`).
+
+use std::time::Duration;
+
+use gocore_etcd_core::{ClientConfig, Descriptor, TlsConfig};
+use gocore_etcd_tests::{Auth, Pki, Server, ServerOptions, eventually, needs_etcd};
+use tokio::time::{Instant, sleep};
+
+use crate::fixtures::{WAIT_TIMEOUT, as_user, connect_with};
+
+/// Longer than the pauses between all routine checks, and than the life of a token that is not kept valid.
+const PAUSE: Duration = Duration::from_secs(24);
+const TOKEN_TTL: Duration = Duration::from_secs(18);
+/// On a machine that stalls for longer, the client may probe etcd, which refuses that.
+const MAX_STALL: Duration = Duration::from_millis(400);
+
+async fn assert_quiet(options: ServerOptions, tls: Option<TlsConfig>) {
+    let server = Server::start(options).await;
+    let endpoints = [server.endpoint()];
+    let config = server.auth().map_or(ClientConfig::new(&endpoints), |auth| as_user(&endpoints, auth));
+    let config = tls.into_iter().fold(config, ClientConfig::tls);
+    let (service, idle) = tokio::join!(connect_with(config.clone()), connect_with(config));
+    let (before, log_before) = (server.metrics().await, server.log().lines().count());
+    let program = async {
+        let _instance = service.register(Descriptor::new("api", "1", "10.0.0.5:80"), Duration::ZERO).await?;
+        let lease = idle.lease(Duration::from_secs(30)).await?;
+        sleep(PAUSE / 8).await;
+        lease.release().await?;
+        sleep(PAUSE).await;
+        idle.discover("api").await?;
+        let view = service.service_view("api")?;
+        view.wait_synced(1).await?;
+        let _second = service.register(Descriptor::new("api", "2", "10.0.0.6:80"), Duration::ZERO).await?;
+        view.wait_synced(2).await?;
+        service.close().await.and(idle.close().await)
+    };
+    let mut has_stalled = false;
+    tokio::select! {
+        ended = Box::pin(program) => ended.expect("etcd is healthy"),
+        () = notice_stalls(&server, &mut has_stalled) => {}
+    }
+    let are_all_ended = async || {
+        let metrics = server.metrics().await;
+        (metrics.sum("grpc_server_started_total") == metrics.sum("grpc_server_handled_total")).then_some(metrics)
+    };
+    let metrics = &eventually(WAIT_TIMEOUT, "all streams have ended", are_all_ended).await - &before;
+    assert!(metrics.requests_of("LeaseKeepAlive") >= 2);
+    if has_stalled {
+        return println!("the machine has stalled, so etcd was not healthy");
+    }
+    // Every client can only cancel a watch stream.
+    let failed: Vec<_> = metrics.failed_requests().into_iter().filter(|(method, _)| *method != "Watch").collect();
+    assert_eq!(failed, []);
+    let is_about_us = |line: &&str| ["auth", "token", "user", "keepalive"].iter().any(|word| line.contains(word));
+    let log = server.log();
+    let warnings = log.lines().skip(log_before).filter(|line| !line.contains("took too long")).filter(is_about_us);
+    assert_eq!(warnings.collect::<Vec<_>>(), [""; 0]);
+}
+
+async fn notice_stalls(server: &Server, has_stalled: &mut bool) {
+    loop {
+        let started = Instant::now();
+        sleep(MAX_STALL / 8).await;
+        *has_stalled |= !server.is_healthy().await || started.elapsed() > MAX_STALL;
+    }
+}
+
+#[tokio::test]
+async fn a_program_without_a_user_is_quiet() {
+    assert_quiet(ServerOptions::new(), None).await;
+}
+
+#[tokio::test]
+async fn a_program_with_the_documented_role_of_a_service_is_quiet() {
+    assert_quiet(ServerOptions::new().auth(Auth::simple(TOKEN_TTL).prefix("/go-core/services/api/")), None).await;
+}
+
+#[tokio::test]
+async fn a_program_with_a_certificate_and_a_password_is_quiet() {
+    let pki = Pki::new();
+    let tls =
+        TlsConfig::new().ca(pki.ca.cert.as_bytes()).cert(pki.client.cert.as_bytes()).key(pki.client.key.as_bytes());
+    assert_quiet(ServerOptions::new().mutual_tls(&pki).auth(Auth::simple(TOKEN_TTL)), Some(tls)).await;
+}
+
+#[tokio::test]
+async fn a_program_with_jwts_is_quiet() {
+    needs_etcd!("3.6.16", "heartbeats of watches whose token is not checked");
+    assert_quiet(ServerOptions::new().auth(Auth::jwt(TOKEN_TTL + Duration::from_secs(4))), None).await;
+}
