@@ -31,6 +31,7 @@ type bench struct {
 	options    etcd.Config
 	client     *etcd.Client
 	registered []*etcd.Registration
+	unlock     func(context.Context) error
 	events     events
 	saves      int
 }
@@ -103,6 +104,18 @@ func (b *bench) measure(ctx context.Context, operation string, count int) []int6
 	case "load_10", "load_100":
 		source := client.ConfigSource(strings.Replace(operation, "load", "save", 1))
 		return timeCalls(count, func() { mustValue(source.Load(ctx)) })
+	case "start":
+		return timeCalls(1, func() {
+			b.client = mustValue(etcd.New(ctx, b.options))
+			mustValue(b.client.ConfigSource("start").Load(ctx))
+			b.registered = append(b.registered, b.register(ctx, "start", 0))
+		})
+	case "acquire":
+		return timeCalls(1, func() { b.unlock = mustValue(client.Lock(ctx, "rare", benchTTL)).Unlock })
+	case "release":
+		return timeCalls(1, func() { must(b.unlock(ctx)) })
+	case "deregister":
+		return timeCalls(1, func() { must(b.registered[0].Deregister(ctx)) })
 	case "fleet":
 		for n := range count {
 			program := bench{client: mustValue(etcd.New(ctx, b.options))}

@@ -5,12 +5,14 @@
 //! - [`ours`]: the process that uses this library; `tests/interop/go/bench.go` is the one that uses the Go package,
 //!   and `clients/worker.c` the one that uses the C library
 //! - [`fleet`]: what many programs cost etcd, when they are idle and when it restarts
+//! - [`pauses`]: the round trips of a program that calls etcd now and then
 //! - [`process`]: the processor time and memory of the two processes
 //! - [`table`]: formats the results for a terminal and for `docs/performance.md`
 
 mod deployment;
 mod fleet;
 mod ours;
+mod pauses;
 mod process;
 pub(crate) mod rows;
 mod table;
@@ -104,6 +106,11 @@ struct Programs {
 }
 
 impl Programs {
+    /// The name, the program and its first argument.
+    fn of_side(&self, side: usize) -> (&'static str, &PathBuf, &'static str) {
+        [("ours", &self.ours, "--worker"), ("the Go package", &self.go, "bench")][side]
+    }
+
     fn start(&self) -> Result<[Worker; 2]> {
         let ours = self.start_one("ours", &self.ours, &["--worker", PREFIXES[0], &self.deployment.endpoints()])?;
         Ok([ours, self.start_go(PREFIXES[1])?])
@@ -141,12 +148,13 @@ async fn measure(
     let rounds = match row.kind {
         Kind::Times | Kind::Events => rounds,
         Kind::Registrations => registration_rounds(rounds),
-        Kind::IdleFleet | Kind::Restart => 1,
+        Kind::IdleFleet | Kind::Restart | Kind::Pauses => 1,
     };
     for round in 0..=rounds {
         let measured = match row.kind {
             // Each round has new processes, because their memory is measured.
-            Kind::Registrations | Kind::IdleFleet | Kind::Restart if round == 0 => continue,
+            Kind::Registrations | Kind::IdleFleet | Kind::Restart | Kind::Pauses if round == 0 => continue,
+            Kind::Pauses => Box::pin(pauses::measure(programs)).await?,
             Kind::IdleFleet => [fleet::idle(programs, 0, row.count).await?, fleet::idle(programs, 1, row.count).await?],
             Kind::Restart => {
                 [fleet::restart(programs, 0, row.count).await?, fleet::restart(programs, 1, row.count).await?]

@@ -12,7 +12,7 @@ use gocore_etcd_tests::{Auth, Cluster, ClusterOptions, Pki, ServerOptions};
 use crate::options::GoOptions;
 
 // The processes in Go and C read these variables too. C needs all or none.
-const CA_FILE: &str = "BENCH_CA_FILE";
+pub(super) const CA_FILE: &str = "BENCH_CA_FILE";
 const USER: &str = "BENCH_USER";
 const PASSWORD: &str = "BENCH_PASSWORD";
 

@@ -22,7 +22,7 @@ const POLL_INTERVAL: Duration = Duration::from_millis(250);
 
 async fn start(programs: &Programs, side: usize, count: usize, options: ServerOptions) -> Result<(Server, Worker)> {
     let server = Server::start(options.flag("--unsafe-no-fsync=false").default_etcd_timing()).await;
-    let (name, program, mode) = [("ours", &programs.ours, "--worker"), ("the Go package", &programs.go, "bench")][side];
+    let (name, program, mode) = programs.of_side(side);
     let mut command = std::process::Command::new(program);
     add_user(command.args([mode, PREFIX, &server.endpoint()]), server.auth());
     let mut worker = Worker::start(name, command)?;

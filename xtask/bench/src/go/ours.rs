@@ -25,6 +25,7 @@ struct Bench {
     client: Client,
     programs: Vec<(Registration, Lock, ServiceView)>,
     registered: Vec<Registration>,
+    held: Option<Lock>,
     watch: Option<ServiceWatch>,
     /// The configuration sources are kept, because a source remembers what is stored. A program that keeps running has
     /// the same advantage.
@@ -41,6 +42,7 @@ pub(super) async fn run(config: ClientConfig) -> Result<()> {
         programs: Vec::new(),
         client,
         registered: Vec::new(),
+        held: None,
         watch: None,
         sources: HashMap::new(),
         saves: 0,
@@ -120,6 +122,10 @@ impl Bench {
                 let source = self.source(&operation.replace("load", "save"))?;
                 time_each(count, async || source.load().await).await
             }
+            "start" => time_each(1, async || self.start_program().await).await,
+            "acquire" => time_each(1, async || client.lock("rare", TTL).await.map(|lock| self.held = Some(lock))).await,
+            "release" => time_each(1, async || anyhow::Ok(self.held.take().context("no lock")?.unlock().await?)).await,
+            "deregister" => time_each(1, async || self.deregister_all().await).await,
             "fleet" => self.start_fleet(count).await,
             "register_all" => self.register_all(count).await,
             "deregister_all" => self.deregister_all().await,
@@ -143,6 +149,14 @@ impl Bench {
             }
         };
         in_parallel(CONTENDERS, contender).await
+    }
+
+    /// Does what a service does when it starts. The following operations use its client.
+    async fn start_program(&mut self) -> Result<()> {
+        self.client = Client::connect(self.config.clone()).await?;
+        self.client.config_source("start")?.load().await?;
+        self.registered.push(self.client.register(instance("start", 0), SERVICE_TTL).await?);
+        Ok(())
     }
 
     /// Starts programs with a client each.

@@ -35,6 +35,8 @@ pub(crate) enum Kind {
     IdleFleet,
     /// Many programs with passwords, whose etcd restarts.
     Restart,
+    /// Single calls after pauses, over a link with a delay.
+    Pauses,
 }
 
 /// A line of the table.
@@ -106,6 +108,18 @@ pub(crate) const ROWS: &[Row] = &[
             Metric { name: "10,000 registrations, time", unit: Unit::Seconds, targets: [None, None] },
             Metric { name: "…, memory", unit: Unit::Megabytes, targets: [Some(0.25), None] },
             Metric { name: "…, CPU in 10 s", unit: Unit::Milliseconds, targets: [Some(0.5), None] },
+        ],
+    },
+    Row {
+        name: "pauses",
+        setup_command: None,
+        count: 1,
+        kind: Kind::Pauses,
+        lines: &[
+            Metric { name: "round trips: connect, load, register", unit: Unit::Count, targets: [None, None] },
+            Metric { name: "…, `get` after 20 s", unit: Unit::Count, targets: [None, None] },
+            Metric { name: "…, `lock` after 60 s + `unlock` after 20 s", unit: Unit::Count, targets: [None, None] },
+            Metric { name: "…, `deregister` after 20 s", unit: Unit::Count, targets: [None, None] },
         ],
     },
     Row {
