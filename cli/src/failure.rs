@@ -79,8 +79,9 @@ pub(crate) fn print_message(line: &str) {
     let _ = Stderr.write_all(format!("gocore-etcd: {}\n", escape(line)).as_bytes());
 }
 
-/// Prints the help, or what is wrong with the arguments, and returns the exit code.
-pub(crate) fn report_usage_error(error: &clap::Error) -> ExitCode {
+/// Prints the help, or what is wrong with the arguments, and returns the exit code. `lacks_separator`: whether they
+/// would be right with `--` before the command to run.
+pub(crate) fn report_usage_error(error: &clap::Error, lacks_separator: bool) -> ExitCode {
     if !error.use_stderr() {
         let printed = error.print();
         return if printed.is_ok() { ExitCode::SUCCESS } else { OTHER.into() };
@@ -101,5 +102,6 @@ pub(crate) fn report_usage_error(error: &clap::Error) -> ExitCode {
     let lines = text.lines().map(str::trim).take_while(|line| !line.starts_with("Usage:"));
     let lines: Vec<_> = lines.filter(|line| !line.is_empty() && !line.starts_with("For more information")).collect();
     let why = lines.join(" ");
-    Failure::new(USAGE, format!("{}; see --help", why.trim_start_matches("error: "))).report()
+    let hint = if lacks_separator { "; put `--` before the command to run" } else { "" };
+    Failure::new(USAGE, format!("{}{hint}; see --help", why.trim_start_matches("error: "))).report()
 }

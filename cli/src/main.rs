@@ -107,9 +107,22 @@ enum Command {
 fn main() -> ExitCode {
     let arguments = match Arguments::try_parse() {
         Ok(arguments) => arguments,
-        Err(error) => return failure::report_usage_error(&error),
+        Err(error) => return failure::report_usage_error(&error, lacks_separator(&error)),
     };
     signals::reraise_if_interrupted(run(arguments).unwrap_or_else(|failure| failure.report()))
+}
+
+/// Whether the arguments would be right with `--` before the unexpected one, as in `lock NAME command`.
+fn lacks_separator(error: &clap::Error) -> bool {
+    let Some(unexpected) = error.get(clap::error::ContextKind::InvalidArg).map(ToString::to_string) else {
+        return false;
+    };
+    let given: Vec<_> = std::env::args_os().collect();
+    let is_right_with_separator =
+        |at| Arguments::try_parse_from([&given[..at], &["--".into()], &given[at..]].concat()).is_ok();
+    !unexpected.starts_with('-')
+        && !given.contains(&"--".into())
+        && (1..given.len()).filter(|at| given[*at] == *unexpected).any(is_right_with_separator)
 }
 
 fn run(arguments: Arguments) -> CliResult<ExitCode> {

@@ -161,13 +161,7 @@ impl Endpoint {
     pub(super) fn describe_failure(&self, cause: &str) -> String {
         let tls = self.address.is_tls();
         let prefix = if tls && failure::is_handshake_error(cause) { "TLS handshake failed: " } else { "" };
-        let hint = match failure::is_closed_by_peer(cause) && !self.has_answered.load(Ordering::Relaxed) {
-            // With TLS 1.3 the server checks the client certificate only after the client has completed the handshake,
-            // and its alert may get lost.
-            true if tls => " (right after the TLS handshake: does it want another client certificate?)",
-            true => " (does it expect https?)",
-            false => "",
-        };
+        let hint = if self.has_answered.load(Ordering::Relaxed) { "" } else { failure::hint(cause, tls) };
         format!("{self}: {prefix}{cause}{hint}")
     }
 

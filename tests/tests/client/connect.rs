@@ -119,3 +119,14 @@ async fn a_connect_dropped_at_any_await_leaves_no_connection_and_no_key() {
     }
     assert_eq!(keys(&server.client().await, "/go-core/").await, Vec::<String>::new());
 }
+
+#[tokio::test]
+async fn the_peer_port_and_https_to_a_server_without_tls_get_a_hint() {
+    let server = Server::plain().await;
+    let members = server.client().await.member_list().await.expect("members");
+    let peer_url = members.members()[0].peer_urls()[0].clone();
+    for (endpoint, hint) in [(peer_url, "peer port"), (format!("https://{}", server.address()), "use http://")] {
+        let (error, _) = connect_error(ClientConfig::new([endpoint]).dial_timeout(DIAL_TIMEOUT)).await;
+        assert!(error.kind() == ErrorKind::Unavailable && error.to_string().contains(hint), "{error}");
+    }
+}

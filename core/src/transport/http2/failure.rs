@@ -94,5 +94,24 @@ pub(in crate::transport) fn is_closed_by_peer(cause: &str) -> bool {
     cause.contains("broken pipe") || cause.contains("connection reset")
 }
 
+/// What may be wrong with the address of an endpoint that has never answered, to be appended to `cause`.
+pub(in crate::transport) fn hint(cause: &str, tls: bool) -> &'static str {
+    let says = |messages: &[&str]| messages.iter().any(|message| cause.contains(message));
+    // h2 takes the start of a response in HTTP/1 for the size of a frame.
+    if says(&["frame with invalid size", "HTTP/2 was not negotiated", "NoApplicationProtocol"]) {
+        " (it does not speak HTTP/2: is this etcd's peer port? Use the client port, by default 2379)"
+    } else if says(&["tls handshake eof", "reset the handshake", "corrupt message"]) {
+        " (does it run without TLS? Then use http:// instead of https://)"
+    } else if !is_closed_by_peer(cause) {
+        ""
+    } else if tls {
+        // With TLS 1.3 the server checks the client certificate only after the client has completed the handshake, and
+        // its alert may get lost.
+        " (right after the TLS handshake: does it want another client certificate?)"
+    } else {
+        " (does it expect https?)"
+    }
+}
+
 #[cfg(test)]
 mod tests;
