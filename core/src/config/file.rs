@@ -5,10 +5,12 @@
 //! - `update`: edits the file's current content; `save`: replaces a file atomically
 //! - `links`: finds the symbolic links on a path; `notifications`: receives the system's notifications of changes
 //! - `file_watch`: decides when to read the file, and what has changed
+//! - `passed_over`: finds a file with a similar name that is not read
 
 mod file_watch;
 mod links;
 mod notifications;
+mod passed_over;
 mod save;
 mod text;
 mod update;
@@ -16,6 +18,7 @@ mod update;
 use std::fs::{self, File};
 use std::io::{self, Read};
 use std::path::{Path, PathBuf};
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
@@ -72,6 +75,7 @@ struct FileState {
     display_path: String,
     /// The warnings that were last logged for the file.
     warnings: Mutex<Vec<String>>,
+    has_named_passed_over: AtomicBool,
 }
 
 impl FileSource {
@@ -90,7 +94,23 @@ impl FileSource {
         let shown = file.display().to_string();
         // Otherwise it would be another file after the program has changed its directory.
         let file = std::path::absolute(&file).unwrap_or(file);
-        Ok(Self(Arc::new(FileState { file, display_path: shown, warnings: Mutex::default() })))
+        Ok(Self(Arc::new(FileState {
+            file,
+            display_path: shown,
+            warnings: Mutex::default(),
+            has_named_passed_over: AtomicBool::new(false),
+        })))
+    }
+
+    /// Logs a warning, once, if another file was probably meant. `state` says what ours is like.
+    async fn warn_of_passed_over(&self, state: &str) {
+        match self.blocking(LOAD, |file_state| Ok(passed_over::advice(&file_state.file))).await {
+            Ok(Some(advice)) if !self.0.has_named_passed_over.swap(true, Ordering::Relaxed) => {
+                tracing::warn!(file = self.name(), "{state}; {advice}");
+            }
+            Ok(_) => {}
+            Err(error) => tracing::debug!(%error, "looking for a file with a similar name failed"),
+        }
     }
 
     /// Runs `work` on a thread that may block on disk I/O.
@@ -111,10 +131,14 @@ impl Source for FileSource {
     }
 
     fn load(&self) -> BoxFuture<'_, Result<Document>> {
-        self.blocking(LOAD, |file_state| {
-            let bytes = file_state.read().inspect_err(|_| file_state.warn_of_another_extension())?;
-            file_state.parse(&bytes)
-        })
+        let loading = self.blocking(LOAD, |file_state| file_state.parse(&file_state.read()?));
+        async {
+            let loaded = loading.await;
+            if loaded.as_ref().is_err_and(|error| error.kind() == ErrorKind::NotFound) {
+                self.warn_of_passed_over("there is no such file").await;
+            }
+            loaded
+        }
         .boxed()
     }
 
@@ -138,6 +162,10 @@ impl Source for FileSource {
     fn edit<'a>(&'a self, patch: &'a Patch) -> Option<BoxFuture<'a, Result<Document>>> {
         let patch = patch.clone();
         Some(self.blocking(SAVE, move |file_state| file_state.edit(&patch)).boxed())
+    }
+
+    fn note_only_defaults(&self) -> BoxFuture<'_, ()> {
+        self.warn_of_passed_over("this file holds only the defaults").boxed()
     }
 
     fn watch(&self) -> Result<Box<dyn SourceWatch>> {
@@ -195,14 +223,6 @@ impl FileState {
             // Whoever has truncated the file may still be writing it, or the disk is full.
             [] => Err(self.error(LOAD, ErrorKind::NotFound).with_detail("the file is empty")),
             bytes => self.parse(bytes),
-        }
-    }
-
-    /// Logs a warning if the file does not exist but one with another extension does, such as `config.yml`.
-    fn warn_of_another_extension(&self) {
-        let other = ["yml", "YAML", "YML"].map(|extension| self.file.with_extension(extension));
-        if let Some(other) = other.iter().find(|other| !self.file.exists() && other.exists()) {
-            tracing::warn!(file = self.display_path, "there is no such file; {} is not read", other.display());
         }
     }
 

@@ -90,6 +90,12 @@ pub trait Source: Send + Sync {
         None
     }
 
+    /// Tells the source that its document has only a manager's defaults: the user's values may be in the wrong place.
+    #[doc(hidden)]
+    fn note_only_defaults(&self) -> BoxFuture<'_, ()> {
+        async {}.boxed()
+    }
+
     /// Refuses a message that this source cannot record with a save.
     #[doc(hidden)]
     fn check_message(&self, op: &'static str, message: &str) -> Result<()> {

@@ -12,6 +12,7 @@ mod lists;
 mod manager;
 mod names;
 mod overlays;
+mod passed_over;
 mod process;
 mod reports;
 mod serde_oracle;

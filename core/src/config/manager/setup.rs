@@ -139,6 +139,14 @@ impl Settings {
             check_depth("config.manager", document.nested()).map_err(|error| error.with_key(argument))?;
         }
         let is_file = setup.source.is_none();
+        if !is_file && !setup.path.as_os_str().is_empty() {
+            tracing::warn!(
+                name,
+                "`path` is ignored, because `source` replaces the file {}: to read both, pass the source as one of the \
+                 overlays; otherwise leave out `path`",
+                setup.path.join(format!("{name}.yaml")).display()
+            );
+        }
         let base = match setup.source {
             Some(source) => source,
             None => Arc::new(FileSource::new(&setup.path, name)?),

@@ -10,6 +10,7 @@ use super::setup::RustType;
 use super::shared_state::{READ, SharedState};
 use super::source_state::SourceState;
 use crate::config::document::Document;
+use crate::config::edit::without_defaults;
 use crate::config::patch::Patch;
 use crate::error::{Error, ErrorKind, Result};
 use crate::time::Deadline;
@@ -105,7 +106,20 @@ impl<V: Clone + Send + Sync + 'static> SharedState<V> {
     async fn base_or_defaults(&self) -> Result<Option<Document>> {
         match (self.stored_base().await?, self.settings().defaults_to_save()) {
             (None, Some(defaults)) => self.save_defaults(defaults).await,
-            (stored, _) => Ok(stored),
+            (None, None) => Ok(None),
+            (Some(stored), _) => {
+                self.note_if_only_defaults(&stored).await;
+                Ok(Some(stored))
+            }
+        }
+    }
+
+    /// Tells the base if it has nothing but what a first start may have saved.
+    async fn note_if_only_defaults(&self, stored: &Document) {
+        let settings = self.settings();
+        let mut defaults = settings.defaults_to_save().into_iter().chain([&settings.defaults]);
+        if defaults.any(|defaults| without_defaults(stored.nested(), defaults.nested()).is_empty()) {
+            settings.sources[0].note_only_defaults().await;
         }
     }
 

@@ -1,0 +1,55 @@
+//! A manager names a file that the user probably meant, but that it does not read.
+
+use std::collections::BTreeMap;
+use std::fs;
+
+use gocore_etcd_core::config::{FileSource, Manager};
+use gocore_etcd_tests::Log;
+
+type Settings = BTreeMap<String, u32>;
+
+fn manager(name: &str) -> Manager<Settings> {
+    Manager::new(name, Settings::from([("port".into(), 1)]))
+}
+
+async fn warnings_of_two_reads(manager: Manager<Settings>) -> Vec<String> {
+    let log = Log::capture("warn");
+    for _ in 0..2 {
+        manager.read().await.expect("read");
+    }
+    log.lines(&["WARN"])
+}
+
+#[tokio::test]
+async fn a_similar_file_is_named_once_at_each_start_until_ours_has_values() {
+    for (name, meant) in [("app", "app.yml"), ("app", "app.json"), ("app.yaml", "app.yaml"), ("app.v2", "app.v2.yml")] {
+        let directory = tempfile::tempdir().expect("a directory");
+        let start = || warnings_of_two_reads(manager(name).path(directory.path()));
+        fs::write(directory.path().join(meant), "port: 2").expect("written");
+        for _ in 0..2 {
+            let warnings = start().await;
+            assert!(matches!(&warnings[..], [one] if one.contains(&format!("/{meant} is not read"))), "{warnings:?}");
+        }
+        fs::write(directory.path().join(format!("{name}.yaml")), "port: 3").expect("written");
+        assert_eq!(start().await, [""; 0]);
+    }
+}
+
+#[tokio::test]
+async fn a_file_that_is_read_through_a_link_is_not_named() {
+    let directory = tempfile::tempdir().expect("a directory");
+    fs::write(directory.path().join("app.yml"), "port: 1").expect("written");
+    std::os::unix::fs::symlink("app.yml", directory.path().join("app.yaml")).expect("a link");
+    assert_eq!(warnings_of_two_reads(manager("app").path(directory.path())).await, [""; 0]);
+}
+
+#[tokio::test]
+async fn a_path_beside_a_source_is_named_once() {
+    let (directory, log) = (tempfile::tempdir().expect("a directory"), Log::capture("warn"));
+    let with_source = || manager("app").source(FileSource::new(directory.path(), "other").expect("a source"));
+    for manager in [with_source(), with_source().path("settings")] {
+        manager.read().await.expect("read");
+        manager.read().await.expect("read");
+    }
+    assert_eq!((log.lines(&["WARN"]).len(), log.lines(&["settings/app.yaml", "overlays"]).len()), (1, 1));
+}
