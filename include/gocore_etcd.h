@@ -740,6 +740,11 @@ gocore_etcd_status gocore_etcd_client_set_password(const gocore_etcd_client *cli
  * `timeout_ms`: 0 is the configuration's `close_timeout_ms`, else 10 s. Releasing takes at most 5 s of it, even if
  * etcd is unavailable; the rest is for callbacks that still run.
  *
+ * The work of gocore_etcd_election_run is asked to stop. Its leadership is kept until it has returned, unless it is
+ * the caller, and so are the locks with the same TTL. This takes at most half of the time for releasing, and ends
+ * before the lease can expire; a warning then names the leadership. Stop all other work before this call: callbacks
+ * for a loss do not run.
+ *
  * Ownership: borrows `client`, which must still be freed; the caller frees `*err`. Threads: any; blocks. Errors:
  * INVALID_ARGUMENT; DEADLINE_EXCEEDED if not everything could be released in time, or if a callback still runs. In the
  * first case this has still waited for the callbacks, releasing continues in the background, and what is not
@@ -4871,7 +4876,8 @@ gocore_etcd_status gocore_etcd_service_view_pick_with(const gocore_etcd_service_
 
 /* Picks an instance as gocore_etcd_service_view_pick_with does, for a call whose result is reported with
  * gocore_etcd_service_call_succeeded or gocore_etcd_service_call_failed. `options` may be NULL. `*call` is the call,
- * or NULL if no instance is accepted, which is GOCORE_ETCD_STATUS_OK too.
+ * or NULL if no instance is accepted, which is GOCORE_ETCD_STATUS_OK too. If the view has not loaded yet, cannot reach
+ * etcd or lacks the permission, a warning in the log then says so, once for each client and cause.
  *
  * Ownership: the caller frees `*call` and `*err`; `options` are only read during the call. Threads: any; never waits.
  * Errors: INVALID_ARGUMENT. Since 0.3.
@@ -6798,8 +6804,8 @@ typedef void (*gocore_etcd_run_stop_callback)(void *user_data, int64_t token);
  * first, then twice as long each time, at most 2 s (±10 %).
  *
  * The run is ended by the functions for its subscription, which call `stop` if the work is running, and by
- * gocore_etcd_client_close, which waits for the work to return (but not if the program dispatches callbacks itself).
- * The leadership is kept until the work has returned. Only closing the client releases it at once. `user_free` runs
+ * gocore_etcd_client_close, which also calls `stop`. The leadership is kept until the work has returned, but closing
+ * keeps it for at most 2.5 s. Unless the program dispatches callbacks itself, closing still waits. `user_free` runs
  * when everything has ended. The run leaves the election in the background, so an attempt to campaign right afterwards
  * may still find the run's key.
  *

@@ -1,7 +1,8 @@
 //! The client: its connections to etcd and its background tasks.
 
+use std::collections::BTreeSet;
 use std::fmt;
-use std::sync::Arc;
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use zeroize::Zeroizing;
@@ -16,6 +17,7 @@ use crate::lease_client::LeaseClient;
 use crate::lock_queue::ContenderQueue;
 use crate::lock_session::Sessions;
 use crate::publisher::Publishers;
+use crate::sync::locked;
 use crate::tasks::Tasks;
 use crate::time::Deadline;
 use crate::transport::Transport;
@@ -61,6 +63,8 @@ struct Inner {
     /// Keeps published keys and registered instances in etcd.
     publishers: Publishers,
     cache: Cache,
+    /// See [`Client::should_warn_of`].
+    mistakes: Mutex<BTreeSet<&'static str>>,
 }
 
 impl Client {
@@ -124,6 +128,7 @@ impl Client {
             contenders,
             publishers,
             cache,
+            mistakes: Mutex::default(),
         })))
     }
 
@@ -197,6 +202,11 @@ impl Client {
     ///
     /// It returns at once if this client has left nothing in etcd, also while etcd is unavailable.
     ///
+    /// The work of [`Client::run_as_leader`] in other tasks is dropped at its next await, and its leadership is kept
+    /// until then, as are the locks with the same TTL. This wait takes at most half of the time for closing,
+    /// and ends before the lease can expire. A warning then names the leadership. Other work is unknown to the client:
+    /// stop it before you close.
+    ///
     /// # Errors
     /// DeadlineExceeded when etcd was unavailable and not everything could be released within 5 s. The remaining keys
     /// expire with their TTL.
@@ -228,12 +238,23 @@ impl Client {
     /// # }
     /// ```
     pub async fn close_within(&self, limit: Duration) -> Result<()> {
+        self.limit_wait_for_work(limit);
         self.0.tasks.shut_down(CLOSE_TIMEOUT);
         if Deadline::after(limit).run_within(self.0.tasks.ended()).await.is_ok() && self.0.tasks.released_everything() {
             return Ok(());
         }
         let error = Error::new(ErrorKind::DeadlineExceeded, "client.close").with_retryable(false);
         Err(error.with_detail("etcd was unavailable: keys that could not be deleted expire with their TTL"))
+    }
+
+    /// Prepares for closing within `limit`: half of the time is for running work, except that of the caller.
+    pub(crate) fn limit_wait_for_work(&self, limit: Duration) {
+        self.0.contenders.running_work().limit_wait(limit.min(CLOSE_TIMEOUT) / 2);
+    }
+
+    /// Whether to log a warning about this kind of mistake of the application: once, and only while the client is open.
+    pub(crate) fn should_warn_of(&self, mistake: &'static str) -> bool {
+        !self.0.tasks.is_closing() && locked(&self.0.mistakes).insert(mistake)
     }
 
     /// Ends when the client is closed and all its tasks have ended. Does not keep the client alive.

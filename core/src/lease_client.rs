@@ -124,6 +124,8 @@ struct Loss {
     why: LeaseEnd,
     /// Whether the lease had expired by then. If not, it was ended before its deadline.
     expired: bool,
+    /// The local deadline that it had then.
+    deadline: SuspendAwareInstant,
 }
 
 impl Lease {
@@ -251,6 +253,11 @@ impl Lease {
         self.0.loss.get().map(|loss| loss.why)
     }
 
+    /// If it was held until the client closed: until when etcd keeps it, unless it is revoked.
+    pub(crate) fn deadline_after_close(&self) -> Option<SuspendAwareInstant> {
+        self.0.loss.get().filter(|loss| loss.why == LeaseEnd::ClientClosed && !loss.expired).map(|loss| loss.deadline)
+    }
+
     /// Whether the lease was lost because it expired, rather than earlier for another reason.
     pub(crate) fn has_expired(&self) -> bool {
         !self.is_held() && self.0.loss.get().is_none_or(|loss| loss.expired)
@@ -288,9 +295,10 @@ impl Lease {
 
     /// Marks the lease as lost. The first reason is kept. Logs last, because a slow log must not delay the waiters.
     pub(crate) fn mark_lost(&self, why: LeaseEnd) {
-        let expired = SuspendAwareInstant::now().as_nanos() >= self.0.held_until.load(Ordering::Acquire);
+        let deadline = self.held_until();
+        let expired = SuspendAwareInstant::now() >= deadline;
         // The reason is set first, because a task that sees the loss may ask for the reason.
-        let is_first = self.0.loss.set(Loss { why, expired }).is_ok();
+        let is_first = self.0.loss.set(Loss { why, expired, deadline }).is_ok();
         self.0.held_until.store(0, Ordering::Release);
         // In this order, a task that waits for both `lost` and `state_changed` sees the loss first.
         self.0.lost.cancel();

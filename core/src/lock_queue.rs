@@ -31,7 +31,7 @@ use tracing::Instrument;
 use crate::error::{Error, ErrorKind, Result};
 use crate::kv_client::{KeyValue, KvClient};
 use crate::lease_client::Ttl;
-use crate::lock_session::Sessions;
+use crate::lock_session::{RunningWork, Sessions};
 use crate::monitoring::{StatusEntryKind, operation_span};
 use crate::tasks::Tasks;
 use crate::time::Deadline;
@@ -126,6 +126,11 @@ impl ContenderQueue {
     /// See [`Sessions::announce_final_write`].
     pub(crate) fn announce_final_write(&self) -> TaskTrackerToken {
         self.sessions.announce_final_write()
+    }
+
+    /// The work of owners that closing waits for.
+    pub(crate) fn running_work(&self) -> &RunningWork {
+        self.sessions.running_work()
     }
 
     /// The current owner's key and value, whichever client wrote it. 1 request; more only if the prefix also has keys

@@ -10,6 +10,7 @@
 //!
 //! `sessions.rs` starts sessions and ends them, `names.rs` gives the contenders their keys, `fence.rs` keeps late
 //! requests from putting these, and `deletion.rs` deletes them, also those that a restore from a backup has recreated.
+//! `running_work.rs` delays the end of a session at close while the work of an owner runs.
 //!
 //! # Costs
 //! A new session costs two requests and two Raft proposals (grant, record), one message on the shared watch stream, and
@@ -31,6 +32,7 @@ mod deletion;
 mod fence;
 mod names;
 mod process;
+mod running_work;
 mod sessions;
 
 pub(crate) use self::deletion::delete_unless_recreated;
@@ -39,6 +41,9 @@ use self::fence::Fences;
 pub(crate) use self::names::KeyReservation;
 use self::names::KeyReservations;
 pub(crate) use self::process::{MAX_UNIX_SECONDS, Process};
+#[cfg_attr(not(feature = "bridge"), allow(unreachable_pub, reason = "only the bridge exports it"))]
+pub use self::running_work::WorkGuard;
+pub(crate) use self::running_work::{OwnerId, Runner, RunningWork};
 pub(crate) use self::sessions::Sessions;
 
 #[derive(Debug)]

@@ -112,7 +112,37 @@ pub(crate) struct ChangeCursor {
     denial_count: u64,
 }
 
+/// Why a view may lack something that etcd has.
+pub(crate) struct Gap {
+    /// For [`Client::should_warn_of`].
+    pub(crate) kind: &'static str,
+    pub(crate) description: String,
+}
+
 impl<C: Content> Reader<C> {
+    /// Why the content may differ from etcd's. None if it is current.
+    pub(crate) fn gap(&self) -> Option<Gap> {
+        let Progress { version, denial, .. } = self.content().progress().clone();
+        let (kind, advice) = if self.client.tasks().is_closing() {
+            ("the view is no longer updated", "its client was closed".to_owned())
+        } else if let Some(denial) = denial {
+            ("etcd denies the view access", denial.to_string())
+        } else if version > 0 && self.age().is_zero() {
+            return None;
+        } else if let Some(why) = self.client.kv_client().transport().why_unavailable() {
+            ("the view cannot reach etcd", why)
+        } else if version == 0 {
+            ("the view has not loaded yet", "call wait_synced first, and keep the view".to_owned())
+        } else {
+            ("the view cannot reach etcd", "it may be out of date".to_owned())
+        };
+        Some(Gap { kind, description: format!("{kind}: {advice}") })
+    }
+
+    pub(crate) fn client(&self) -> &Client {
+        &self.client
+    }
+
     /// Borrows the content. The view's task cannot update it until the result is dropped.
     pub(crate) fn content(&self) -> watch::Ref<'_, C> {
         self.content.borrow()
@@ -128,7 +158,6 @@ impl<C: Content> Reader<C> {
         self.staleness.age()
     }
 
-    #[cfg(feature = "bridge")]
     pub(crate) fn key(&self) -> &[u8] {
         &self.key
     }

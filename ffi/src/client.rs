@@ -231,6 +231,11 @@ fn key_from_parts(
 /// `timeout_ms`: 0 is the configuration's `close_timeout_ms`, else 10 s. Releasing takes at most 5 s of it, even if
 /// etcd is unavailable; the rest is for callbacks that still run.
 ///
+/// The work of gocore_etcd_election_run is asked to stop. Its leadership is kept until it has returned, unless it is
+/// the caller, and so are the locks with the same TTL. This takes at most half of the time for releasing, and ends
+/// before the lease can expire; a warning then names the leadership. Stop all other work before this call: callbacks
+/// for a loss do not run.
+///
 /// Ownership: borrows `client`, which must still be freed; the caller frees `*err`. Threads: any; blocks. Errors:
 /// INVALID_ARGUMENT; DEADLINE_EXCEEDED if not everything could be released in time, or if a callback still runs. In the
 /// first case this has still waited for the callbacks, releasing continues in the background, and what is not

@@ -128,7 +128,8 @@ public:
                                  detail::handle_of(options.cancel), &lock, detail::ErrorOut(error));
         return detail::adopt<Lock>(lock);
     }
-    /// Acquires a lock if that needs no waiting. Empty otherwise, and on an error.
+    /// Acquires a lock if that needs no waiting. Empty otherwise, and on an error. Keep the result, as in
+    /// `if (auto lock = client.try_lock(key))`: a temporary unlocks before the body of the `if` runs.
     [[nodiscard]] std::optional<Lock> try_lock(const std::string &key, const LockOptions &options,
                                                Error &error) const noexcept
     {

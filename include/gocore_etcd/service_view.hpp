@@ -149,7 +149,8 @@ public:
             return take_instance(instance);
         });
     }
-    /// Picks an instance as pick_with does, for a call whose result is reported.
+    /// Picks an instance as pick_with does, for a call whose result is reported. If it finds none while the view has
+    /// not loaded yet, cannot reach etcd or lacks the permission, the log says so, once for each client and cause.
     [[nodiscard]] std::optional<ServiceCall> call(const PickOptions &options, const Metadata &prefer,
                                                   Error &error) const noexcept
     {

@@ -5,6 +5,8 @@ from __future__ import annotations
 import enum
 from typing import Any, ClassVar
 
+from ._internal.shared.running_work import note_stop_seen
+
 
 class ErrorKind(enum.IntEnum):
     """The kinds of errors; the numbers are those of the C library."""
@@ -62,6 +64,8 @@ class EtcdError(Exception):
         self.key = key
         self.retryable = retryable
         self.maybe_applied = maybe_applied
+        if self.kind in {ErrorKind.CLOSED, ErrorKind.LOST}:
+            note_stop_seen()
 
     def __str__(self) -> str:
         # Some of these classes derive from OSError, which would format the arguments differently.

@@ -13,6 +13,7 @@ from ._native import KeyValue
 
 if TYPE_CHECKING:
     from ._internal.lease.calls import LeaseBase
+    from ._internal.shared.log import SingleWarning
 
 Order: TypeAlias = Literal["key", "oldest", "newest", "create_revision", "mod_revision", "version", "value"]
 """The order of the keys in a response: by a field of :class:`KeyValue`, or by creation, oldest or newest first."""
@@ -308,9 +309,20 @@ OpResult: TypeAlias = Union[list[KeyValue], KeyValue, int, "TxnResult", None]
 """The result of one operation of a transaction, see the methods of :class:`Op`."""
 
 
+class _AlwaysTrue:
+    """Warns if a failed transaction is tested with ``if``. Its slot is no field: it is neither compared nor pickled."""
+
+    __slots__ = ("_warning",)
+
+    def __bool__(self) -> bool:
+        if (warning := getattr(self, "_warning", None)) is not None:
+            warning.emit("the result of a transaction is true although its condition failed: test `result.succeeded`")
+        return True
+
+
 @dataclass(frozen=True, slots=True)
-class TxnResult:
-    """The result of a transaction."""
+class TxnResult(_AlwaysTrue):
+    """The result of a transaction. It is always true, so test :attr:`succeeded`."""
 
     succeeded: bool
     """Whether all conditions held."""
@@ -330,9 +342,11 @@ def convert_put_result(answer: tuple[int, KeyValue | None]) -> PutResult:
     return PutResult(*answer)
 
 
-def convert_txn_result(answer: tuple[Any, ...]) -> TxnResult:
-    """Convert the native result of a transaction."""
+def convert_txn_result(warning: SingleWarning, answer: tuple[Any, ...]) -> TxnResult:
+    """Convert the native result of a transaction. ``warning`` is logged if it has failed and is tested with ``if``."""
     succeeded, revision, results = answer
-    return TxnResult(
-        succeeded, revision, [convert_txn_result(each) if isinstance(each, tuple) else each for each in results]
-    )
+    results = [convert_txn_result(warning, each) if isinstance(each, tuple) else each for each in results]
+    result = TxnResult(succeeded, revision, results)
+    if not succeeded:
+        object.__setattr__(result, "_warning", warning)
+    return result

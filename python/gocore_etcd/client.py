@@ -100,6 +100,12 @@ class Client(
         Calls in flight in other threads, and later calls, raise ClosedError. If closing is interrupted, for instance by
         Ctrl-C, it continues in the background. Another call waits for it, and so does program exit.
 
+        Work in other threads and tasks is told to stop: ``is_held()`` is False and ``wait_lost()`` returns, but
+        ``on_lost`` handlers do not run. If the work is that of ``run_as_leader``, or the ``with`` block of a lock, a
+        leadership or a run, its lock is kept until it has ended, and so are the other locks with that TTL. This wait
+        takes at most half of the timeout, and ends before the lease can expire; a warning then names the lock. There
+        is no wait for the calling thread or task, for daemon threads, or at program exit.
+
         Args:
             timeout: how long to wait for etcd, in seconds; 5 is the default and the maximum.
 

@@ -145,7 +145,8 @@ class WithElections(ClientBase):
 
         A function cannot be stopped from outside. So the work must check ``leadership.is_leader()``, or be notified by
         ``on_lost`` or ``wait_lost``, and return soon. Until it returns, this call does not campaign again: two runs of
-        the work never overlap. (In asyncio, the work is cancelled.)
+        the work never overlap. (In asyncio, the work is cancelled.) :meth:`Client.close` waits for the work for a
+        short time, but does not call ``on_lost`` handlers.
 
         If a campaign fails because etcd is unavailable or the session was lost, it is tried again after at most 2 s.
         Ctrl-C ends the call at any point; it then resigns or leaves the queue.

@@ -25,6 +25,10 @@ class Run(calls.RunBase, LockLike):
 
     If etcd is unavailable at the end of a ``with`` block, a warning is logged and nothing is raised. The result is then
     written in the background, as for :meth:`finish`.
+
+    If the block ends while :meth:`Client.close` waits for it, its result is recorded. But it stays interrupted if the
+    work has seen that it must stop: through this object, or because its thread or one of its tasks got a ClosedError or
+    LostError, or found that another lock is no longer held.
     """
 
     def finish(self, *, timeout: Timeout = DEFAULT) -> None:

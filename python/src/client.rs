@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use gocore_etcd_core::bridge::{self, ForkGuarded, Runtime, Timeout};
@@ -20,6 +21,8 @@ use crate::shared::operation::Operation;
 pub(crate) struct Connection {
     pub(crate) client: CoreClient,
     pub(crate) runtime: Runtime,
+    /// Whether Python has begun to close it. The core learns that only when the operation runs.
+    pub(crate) is_closing: AtomicBool,
 }
 
 /// A connected client. Dropping the last handle closes it in the background.
@@ -195,7 +198,8 @@ pub(crate) fn client_connect(py: Python<'_>, settings: Settings) -> PyResult<Ope
         let connecting = runtime.clone().connect(settings.into());
         let client_runtime = runtime.clone();
         Ok(Operation::prepare(&runtime, Call::read(op, USE_DEFAULT_TIMEOUT), connecting, |py, client| {
-            Client(ForkGuarded::new(Arc::new(Connection { client, runtime: client_runtime }))).into_py_any(py)
+            let connection = Connection { client, runtime: client_runtime, is_closing: AtomicBool::new(false) };
+            Client(ForkGuarded::new(Arc::new(connection))).into_py_any(py)
         }))
     })
 }
@@ -212,5 +216,8 @@ pub(crate) fn client_close(py: Python<'_>, client: &Client, timeout_ns: Option<i
             Timeout::Default | Timeout::Never => client.close().await,
         }
     };
-    catch_errors(py, op, || Ok(client.prepare(Call::read(op, None), close, |py, ()| Ok(py.None()))?.detached()))
+    catch_errors(py, op, || {
+        client.connection(op)?.is_closing.store(true, Ordering::Relaxed);
+        Ok(client.prepare(Call::read(op, None), close, |py, ()| Ok(py.None()))?.detached())
+    })
 }

@@ -19,6 +19,12 @@ use crate::shared::operation::Operation;
 #[pyclass(frozen, module = "gocore_etcd._native")]
 pub(crate) struct Lease(Releasable<CoreLease>);
 
+impl Drop for Lease {
+    fn drop(&mut self) {
+        self.0.warn_if_active("lease", CoreLease::is_alive);
+    }
+}
+
 losable_methods! { Lease, "lease", is_alive, release as "lease.release", {
     #[getter]
     fn id(&self) -> i64 {

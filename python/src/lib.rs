@@ -91,7 +91,7 @@ mod _native {
     #[pymodule_export]
     use crate::lock::{Lock, contenders_list, lock_acquire, lock_try_acquire};
     #[pymodule_export]
-    use crate::lock_like::Guard;
+    use crate::lock_like::{Guard, WorkGuard};
     #[pymodule_export]
     use crate::registry::descriptor::descriptor_validate;
     #[pymodule_export]

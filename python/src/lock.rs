@@ -20,6 +20,12 @@ use crate::shared::operation::Operation;
 #[pyclass(frozen, module = "gocore_etcd._native")]
 pub(crate) struct Lock(Releasable<CoreLock>);
 
+impl Drop for Lock {
+    fn drop(&mut self) {
+        self.0.warn_if_active("lock", CoreLock::is_held);
+    }
+}
+
 impl Lock {
     fn new(connection: Arc<Connection>, lock: CoreLock) -> Self {
         let key = lock.key().to_owned();

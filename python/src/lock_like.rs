@@ -3,6 +3,7 @@
 
 use gocore_etcd_core::LossReason;
 use gocore_etcd_core::Result;
+use gocore_etcd_core::bridge::{self, ForkGuarded};
 use pyo3::prelude::*;
 
 use crate::shared::error::unknown_variant;
@@ -67,6 +68,13 @@ macro_rules! lock_like_methods {
                 self.0.get(concat!($op, ".remaining")).map_or(0.0, |held| held.remaining().as_secs_f64())
             }
 
+            /// Makes closing wait for work under it. None if it is not held.
+            fn begin_work(&self) -> Option<crate::lock_like::WorkGuard> {
+                use gocore_etcd_core::bridge::{ForkGuarded, WorkOwner};
+                let guard = self.0.get(concat!($op, ".enter")).ok()?.begin_work()?;
+                Some(crate::lock_like::WorkGuard(ForkGuarded::new(guard)))
+            }
+
             /// A condition for transactions: this owner still holds it.
             fn guard(&self) -> crate::lock_like::Guard {
                 crate::lock_like::Guard(self.0.get_ignoring_fork().guard())
@@ -114,3 +122,24 @@ pub(crate) fn reason_name(op: &'static str, reason: Option<LossReason>) -> Resul
 /// A condition for transactions: the owner still holds its lock or leadership.
 #[pyclass(frozen, module = "gocore_etcd._native")]
 pub(crate) struct Guard(pub(crate) gocore_etcd_core::Guard);
+
+/// Work that closing the client waits for. Its methods do nothing in a forked child.
+#[pyclass(frozen, module = "gocore_etcd._native")]
+pub(crate) struct WorkGuard(pub(crate) ForkGuarded<bridge::WorkGuard>);
+
+#[pymethods]
+impl WorkGuard {
+    /// Lets closing proceed without this work.
+    fn end(&self) {
+        if let Ok(guard) = self.0.get("work.end") {
+            guard.end();
+        }
+    }
+
+    /// Records that the work has seen that it must stop. No effect while the client is open.
+    fn mark_interrupted(&self) {
+        if let Ok(guard) = self.0.get("work.mark_interrupted") {
+            guard.mark_interrupted();
+        }
+    }
+}

@@ -2,13 +2,15 @@
 //! registration.
 
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 
 use gocore_etcd_core::Result;
-use gocore_etcd_core::bridge::ForkGuarded;
+use gocore_etcd_core::bridge::{ForkGuarded, warn_of_collected};
 use pyo3::prelude::*;
 
 use crate::client::Connection;
 use crate::shared::call::{Call, catch_errors};
+use crate::shared::interpreter::is_running_python_code;
 use crate::shared::operation::Operation;
 
 /// A held object with its client. The Python object and the operations in flight share it. When the last of them is
@@ -46,6 +48,19 @@ impl<T> Releasable<T> {
     /// WrongContext in a forked child.
     pub(crate) fn connection(&self, op: &'static str) -> Result<&Arc<Connection>> {
         Ok(&self.0.get(op)?.connection)
+    }
+
+    /// Call this when Python deletes the object. Warns if that ends a `kind`, such as a lock, that is still active.
+    pub(crate) fn warn_if_active(&self, kind: &'static str, is_active: impl FnOnce(&T) -> bool) {
+        // Another reference is that of a release in flight, or of the candidacy that has won this leadership.
+        if let Ok(Shared { held, key, connection }) = self.0.get(kind)
+            && Arc::strong_count(held) == 1
+            && !connection.is_closing.load(Ordering::Relaxed)
+            && is_active(held)
+            && is_running_python_code()
+        {
+            warn_of_collected(&connection.client, kind, key);
+        }
     }
 
     /// Starts an operation on the held object. By default, only the timeouts of its requests apply. Errors without a

@@ -7,6 +7,7 @@
 //! - `op`: operations, which start on any thread, complete exactly once and can be cancelled from any thread
 //! - `argument_checks`: blocking calls whose arguments are checked before they start
 //! - `lock`: calls with checked arguments for locks and jobs (work that starts once in a period, on one host)
+//! - `closing`: the work of owners that closing a client waits for
 //! - `event_stream`: the events of a watch or of observing an election, for a consumer in C or Python
 //! - `health_check`: a health check whose function is written in C or Python
 //! - `restart_backoff`: pauses before restarting a task that exited quickly
@@ -21,6 +22,7 @@
 //! take completions and events from here on their own threads.
 
 mod argument_checks;
+mod closing;
 mod event_stream;
 mod failure;
 mod fork;
@@ -36,11 +38,13 @@ mod runtime;
 mod signal_mask;
 mod thread_sanitizer;
 
+pub use crate::lock_session::WorkGuard;
 pub use argument_checks::{
     check_key, check_lease, checked_campaign, checked_discover, checked_range, checked_register, checked_services,
     checked_txn, checked_update, start_set_paused,
 };
 pub use argument_checks::{checked_publication_update, checked_publish, start_publication_pause};
+pub use closing::{WorkOwner, begin_work_on_this_thread, prepare_close, work_ended};
 pub use event_stream::{EventBatch, EventStream, stream_until_end};
 pub use failure::{
     error_reason, invalid, mark_maybe_applied, new_error, unparsable_argument, with_key_if_missing, with_op_name,
@@ -68,6 +72,30 @@ pub fn set_program_name(name: String) {
 /// managers then vanish, as if it had been killed.
 pub fn note_crash(client: &crate::Client) {
     client.publishers().forget_last_values();
+}
+
+/// Warns that a garbage collector has released a handle, once for each client and `kind`, such as `lock`.
+pub fn warn_of_collected(client: &crate::Client, kind: &'static str, key: &str) {
+    if client.should_warn_of(kind) {
+        tracing::warn!(
+            target: "gocore_etcd_core", key = (!key.is_empty()).then_some(key),
+            "a {kind} has ended because nothing refers to it any more: use it in a `with` block, or keep it in a \
+             variable and release it when the work is done"
+        );
+    }
+}
+
+/// As [`ServiceView::call`](crate::ServiceView::call), without a warning.
+///
+/// # Errors
+/// A sentence that says why there is no instance.
+pub fn call_or_explain(
+    view: &crate::ServiceView,
+    options: &crate::PickOptions<'_>,
+) -> Result<crate::ServiceCall, String> {
+    let explain =
+        |gap: Option<crate::view::Gap>| gap.map_or("there is no instance to call".into(), |gap| gap.description);
+    view.call_or_gap(options).map_err(explain)
 }
 
 /// The part of a range that starts at `key`.

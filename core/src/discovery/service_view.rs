@@ -20,7 +20,7 @@ use crate::error::Result;
 use crate::event_stream::EventStream;
 use crate::keyspace;
 use crate::time::{self, SuspendAwareInstant};
-use crate::view::{self, ChangeCursor, Reader, Writer};
+use crate::view::{self, ChangeCursor, Gap, Reader, Writer};
 use crate::watch::Update;
 
 const OP: &str = "discovery.view";
@@ -88,7 +88,7 @@ impl ServiceView {
     ///
     /// With a key or a filter, it looks at every instance. Otherwise it does so once after each change of the list.
     pub fn pick_with(&self, options: &PickOptions<'_>) -> Option<Descriptor> {
-        self.pick_and_map(options, |instance| Descriptor::clone(instance))
+        self.0.picker.pick_with(&self.0.listed.load(), options).map(|instance| Descriptor::clone(instance))
     }
 
     /// Picks an instance as [`ServiceView::pick_with`] does, for a call whose result is reported.
@@ -96,6 +96,9 @@ impl ServiceView {
     /// If all instances are avoided, they are used in turn, with equal shares, and a call with a key goes to the
     /// instance whose failure is the oldest. So repeated calls find a working instance. Weighted calls do not use an
     /// instance with the weight 0 even then, unless all have it.
+    ///
+    /// If the result is None while the view has not loaded yet, cannot reach etcd or lacks the permission, a warning
+    /// says so, once for each client and cause.
     ///
     /// The options are not `Send`, because their filter need not be. So in a spawned task, bind the result with `let`
     /// or `let … else`: `if let` and `match` would keep the options alive across an await in their body.
@@ -118,11 +121,26 @@ impl ServiceView {
     /// # }
     /// ```
     pub fn call(&self, options: &PickOptions<'_>) -> Option<ServiceCall> {
-        self.pick_and_map(options, ServiceCall::begin)
+        let call = self.call_or_gap(options);
+        if let Err(Some(gap)) = &call
+            && self.0.reader.client().should_warn_of(gap.kind)
+        {
+            tracing::warn!(key = self.key(), "a call gets no instance, because {}", gap.description);
+        }
+        call.ok()
     }
 
-    fn pick_and_map<T>(&self, options: &PickOptions<'_>, take: impl FnOnce(&ListedInstance) -> T) -> Option<T> {
-        self.0.picker.pick_with(&self.0.listed.load(), options).map(take)
+    /// Begins a call. If no instance is accepted, returns why etcd may have one all the same.
+    pub(crate) fn call_or_gap(&self, options: &PickOptions<'_>) -> Result<ServiceCall, Option<Gap>> {
+        let mut listed = self.0.listed.load();
+        let mut gap = None;
+        if listed.is_empty() {
+            // In this order, so that a list that arrives just now is not taken for a current and empty one.
+            gap = self.0.reader.gap();
+            listed = self.0.listed.load();
+        }
+        let picked = self.0.picker.pick_with(&listed, options);
+        picked.map(ServiceCall::begin).ok_or_else(|| gap.or_else(|| self.0.reader.gap()))
     }
 
     /// Reports that a call of this instance has failed, because it could not be reached or did not answer. Picks avoid
@@ -198,7 +216,6 @@ impl ServiceView {
     }
 
     /// The key of the service, which errors contain.
-    #[cfg(feature = "bridge")]
     pub(crate) fn key(&self) -> &str {
         // The key was built from strings, so it is valid UTF-8.
         str::from_utf8(self.0.reader.key()).unwrap_or_default()

@@ -32,6 +32,10 @@ impl Leadership {
         Self { owner, identity: Mutex::new(identity.into()), mod_revision, client }
     }
 
+    pub(crate) fn owner(&self) -> &Owner {
+        &self.owner
+    }
+
     /// The full key of the election, `{prefix}/elections/{key}`, without the candidate's part.
     pub fn key(&self) -> &str {
         self.owner.key()

@@ -7,6 +7,7 @@ use std::time::Duration;
 use super::{Candidate, Leadership, MAX_PAUSE, MIN_PAUSE};
 use crate::client::Client;
 use crate::error::{Error, ErrorKind, Result};
+use crate::lock_session::Runner;
 use crate::time::Backoff;
 
 impl Client {
@@ -29,7 +30,8 @@ impl Client {
     /// For work that uses `?` there is [`Client::run_as_leader_fallible`].
     ///
     /// The work runs in the caller's task and is stopped at its next await. What it does between two awaits should be
-    /// short compared to the TTL, or check [`Leadership::is_leader`].
+    /// short compared to the TTL, or check [`Leadership::is_leader`]. [`Client::close`] waits until the work has been
+    /// dropped before it resigns.
     ///
     /// # Errors
     /// InvalidArgument for `key`, `identity` or `ttl`. PermissionDenied, Unauthenticated, ResourceExhausted (the store
@@ -145,12 +147,14 @@ impl Client {
         let (loss, closing) = (leadership.loss(), self.tasks().closing());
         // `loss` yields false if the leadership was resigned or the client was closed.
         let lost = async { if loss.await { true } else { std::future::pending().await } };
+        let running = leadership.owner().begin_work(Some(Runner::current()));
         let flow = tokio::select! {
             biased;
             _ = lost => return Ok(None),
             () = closing => return Err(Error::closed(candidate.op).with_key(&candidate.key)),
             flow = work(leadership.clone()) => flow,
         };
+        drop(running);
         let mut backoff = Backoff::new(MIN_PAUSE, MAX_PAUSE);
         while let Err(error) = leadership.resign().await {
             tracing::debug!(%error, key = candidate.key, "resigning after the work failed");

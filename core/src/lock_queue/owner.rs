@@ -17,6 +17,7 @@ use crate::time::{Deadline, jittered};
 use crate::transport::CallKind;
 use crate::watch::{OWN_KEY_WATCH_DELAY, Watches};
 
+mod work;
 mod writes;
 
 /// The owner of a lock or leadership.
@@ -66,6 +67,8 @@ struct OwnershipState {
     released: AtomicBool,
     /// Cancelled when the lease is lost or the ownership ends for another reason.
     ended: CancellationToken,
+    /// Cancelled once the key is known to be gone, whoever has deleted it.
+    key_removed: CancellationToken,
 }
 
 impl OwnershipState {
@@ -82,6 +85,7 @@ impl OwnershipState {
         if !self.ended.is_cancelled() && lease.is_held() {
             self.key_gone.store(true, Ordering::Release);
         }
+        self.key_removed.cancel();
         self.end();
     }
 
@@ -124,6 +128,7 @@ impl Owner {
             key_gone: AtomicBool::new(false),
             released: AtomicBool::new(false),
             ended,
+            key_removed: entry.gone_token().child_token(),
         });
         let contender = entry.key.clone();
         let ContenderQueue { tasks, watches, kv_client, .. } = &contenders;

@@ -98,8 +98,9 @@ impl Drop for QueueEntry {
         let kv_client = self.client_state.kv_client.clone().with_op("contender.withdraw").allow_while_closing();
         let (key, presence, gone) = (std::mem::take(&mut self.key), self.presence, self.gone_token());
         let withdrawal = self.client_state.withdrawals.start(std::mem::take(&mut self.queue), key.clone());
+        let running_work = self.client_state.running_work().clone();
         self.client_state.tasks.spawn_surviving_close(async move {
-            withdraw(&kv_client, &session, &mut fence, &key, presence).await;
+            withdraw(&kv_client, &session, &running_work, &mut fence, &key, presence).await;
             gone.cancel();
             drop(withdrawal);
             drop(name);

@@ -12,7 +12,7 @@ use tokio_util::sync::CancellationToken;
 use crate::error::{Error, ErrorKind};
 use crate::kv_client::KvClient;
 use crate::lease_client::LeaseEnd;
-use crate::lock_session::{Fence, Session, delete_unless_recreated};
+use crate::lock_session::{Fence, RunningWork, Session, delete_unless_recreated};
 use crate::sync::locked;
 use crate::time::{Backoff, SuspendAwareInstant};
 use crate::transport::CallKind;
@@ -80,6 +80,7 @@ impl Drop for Withdrawal {
 pub(super) async fn withdraw(
     kv_client: &KvClient,
     session: &Session,
+    running_work: &RunningWork,
     fence: &mut Fence,
     key: &str,
     presence: Presence,
@@ -105,8 +106,20 @@ pub(super) async fn withdraw(
             return;
         }
         tokio::select! {
-            () = lease.lost() => return,
+            () = lease.lost() => break,
             () = backoff.pause() => {}
+        }
+    }
+    // While closing waits for work under the same lease, the key would stay, get its turn and block other clients.
+    if lease.deadline_after_close().is_some() {
+        tokio::select! {
+            biased;
+            () = running_work.ended(|owner| owner.lease == lease.id()) => {}
+            withdrawn = Box::pin(try_withdraw(kv_client, session, fence, key, presence)) => {
+                if let Err(WithdrawError { error, .. }) = withdrawn {
+                    tracing::debug!(%error, key, "withdrawing a contender failed; it ends with its lease");
+                }
+            }
         }
     }
 }

@@ -12,7 +12,7 @@ use tokio_util::task::TaskTracker;
 use tokio_util::task::task_tracker::TaskTrackerToken;
 
 use super::names::KeyReservations;
-use super::{Process, Session, State};
+use super::{Process, RunningWork, Session, State};
 use crate::concurrency_limit::ConcurrencyLimit;
 use crate::error::{Error, ErrorKind, Result};
 use crate::keyspace::Keyspace;
@@ -42,6 +42,7 @@ struct Inner {
     entering: ConcurrencyLimit,
     /// See [`Sessions::announce_final_write`].
     final_writes: TaskTracker,
+    running_work: RunningWork,
 }
 
 /// How many contenders (calls that acquire a lock or leadership) of a client enter their queues at the same time. If a
@@ -70,13 +71,28 @@ impl Sessions {
         let final_writes = TaskTracker::new();
         // A closed tracker still gives out tokens. Waiting for it ends whenever there are none.
         final_writes.close();
-        Self(Arc::new(Inner { kv_client, tasks, leases, watches, keyspace, current, entering, final_writes }))
+        let running_work = RunningWork::default();
+        Self(Arc::new(Inner {
+            kv_client,
+            tasks,
+            leases,
+            watches,
+            keyspace,
+            current,
+            entering,
+            final_writes,
+            running_work,
+        }))
     }
 
     /// Until the result is dropped, closing the client does not revoke the leases of its sessions. For a write that
     /// etcd accepts only while a lock is held.
     pub(crate) fn announce_final_write(&self) -> TaskTrackerToken {
         self.0.final_writes.token()
+    }
+
+    pub(crate) fn running_work(&self) -> &RunningWork {
+        &self.0.running_work
     }
 
     /// Limits the contenders that enter their queues at the same time.
@@ -185,7 +201,7 @@ impl Sessions {
     /// Runs for the lifetime of the session. Ends the session when it was idle for a TTL, when the client closes, or
     /// when it is lost.
     async fn supervise(self, state: Arc<State>) {
-        let Inner { tasks, leases, watches, final_writes, .. } = &*self.0;
+        let Inner { tasks, leases, watches, final_writes, running_work, .. } = &*self.0;
         let (why, lost) = tokio::select! {
             biased;
             () = tasks.closing() => (LeaseEnd::ClientClosed, false),
@@ -204,6 +220,7 @@ impl Sessions {
         }
         locked(&self.0.current)
             .retain(|_, slot| !matches!(slot.pending.peek(), Some(Ok(current)) if Arc::ptr_eq(current, &state)));
+        running_work.wait_or_abandon(&state.lease).await;
         if why == LeaseEnd::ClientClosed {
             final_writes.wait().await;
         }

@@ -43,7 +43,7 @@ pub extern "C" fn gocore_etcd_client_close_async(
     ffi_call_async("client.close_async", callback, (user_data, user_free), err, |op| {
         let client = handle(op, "client", client)?;
         let until = client.set_close_deadline(parse_timeout(op, timeout_ms)?, CALLBACK_TIMEOUT);
-        client.closing.cancel();
+        client.begin_close(until);
         let (core_client, other_callbacks) = (client.client.clone(), client.other_callbacks_ended());
         let work = client.unless_abandoned(op, async move {
             let closed = core_client.close().await;
@@ -103,7 +103,7 @@ pub extern "C" fn gocore_etcd_client_finish(
 /// Closes while this thread runs the callbacks, because closing may wait for them.
 fn finish(op: &'static str, client: &ClientShared, queue: &Arc<Queue>, until: OptionalDeadline) -> Result<()> {
     let runtime = client.runtime(op)?;
-    client.closing.cancel();
+    client.begin_close(until);
     let (core_client, ended) = (client.client.clone(), client.callbacks_and_work_ended());
     let close = async move {
         let closed = core_client.close().await;

@@ -4,7 +4,7 @@ use std::ops::Deref;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
-use gocore_etcd_core::bridge::Timeout;
+use gocore_etcd_core::bridge::{Timeout, prepare_close};
 use gocore_etcd_core::{Client, Result};
 
 use crate::common::background::Background;
@@ -53,11 +53,18 @@ impl ClientShared {
         *self.close_by.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
+    /// The first step of closing, on the caller's thread. Returns the time that is left.
+    pub(crate) fn begin_close(&self, until: OptionalDeadline) -> Duration {
+        let timeout = until.map_or(Duration::MAX, |at| at.saturating_duration_since(Instant::now()));
+        prepare_close(&self.client, timeout);
+        self.closing.cancel();
+        timeout
+    }
+
     /// Closes, and waits for the remaining callbacks where that is possible.
     pub(crate) fn close(&self, op: &'static str, until: OptionalDeadline) -> Result<()> {
-        self.closing.cancel();
+        let timeout = self.begin_close(until);
         let closing = self.client.clone();
-        let timeout = until.map_or(Duration::MAX, |at| at.saturating_duration_since(Instant::now()));
         let closed = self.wait(op, Timeout::Never, async move { closing.close_within(timeout).await });
         // Inside a callback it would wait for itself. Callbacks that the application dispatches may need this very
         // thread.

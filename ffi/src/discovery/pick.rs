@@ -121,7 +121,8 @@ pub struct gocore_etcd_service_call {
 
 /// Picks an instance as gocore_etcd_service_view_pick_with does, for a call whose result is reported with
 /// gocore_etcd_service_call_succeeded or gocore_etcd_service_call_failed. `options` may be NULL. `*call` is the call,
-/// or NULL if no instance is accepted, which is GOCORE_ETCD_STATUS_OK too.
+/// or NULL if no instance is accepted, which is GOCORE_ETCD_STATUS_OK too. If the view has not loaded yet, cannot reach
+/// etcd or lacks the permission, a warning in the log then says so, once for each client and cause.
 ///
 /// Ownership: the caller frees `*call` and `*err`; `options` are only read during the call. Threads: any; never waits.
 /// Errors: INVALID_ARGUMENT. Since 0.3.

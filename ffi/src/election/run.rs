@@ -57,8 +57,8 @@ pub type gocore_etcd_run_stop_callback = Option<extern "C" fn(user_data: *mut c_
 /// first, then twice as long each time, at most 2 s (±10 %).
 ///
 /// The run is ended by the functions for its subscription, which call `stop` if the work is running, and by
-/// gocore_etcd_client_close, which waits for the work to return (but not if the program dispatches callbacks itself).
-/// The leadership is kept until the work has returned. Only closing the client releases it at once. `user_free` runs
+/// gocore_etcd_client_close, which also calls `stop`. The leadership is kept until the work has returned, but closing
+/// keeps it for at most 2.5 s. Unless the program dispatches callbacks itself, closing still waits. `user_free` runs
 /// when everything has ended. The run leaves the election in the background, so an attempt to campaign right afterwards
 /// may still find the run's key.
 ///
@@ -159,8 +159,7 @@ impl Run {
                 std::future::pending().await
             }
         };
-        let mut term =
-            LeadershipTerm::begin(&self.state, gocore_etcd_leadership::new(leadership.clone(), self.client.clone()));
+        let mut term = LeadershipTerm::begin(&self.state, leadership.clone(), self.client.clone());
         subscriber.schedule_call();
         let result = tokio::select! {
             biased;

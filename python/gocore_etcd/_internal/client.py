@@ -10,6 +10,8 @@ from gocore_etcd._internal.shared import dispatch, lazy_imports, lifetime, progr
 from gocore_etcd._internal.shared.arguments import check_str
 from gocore_etcd._internal.shared.block_exit import OutageWaitTime
 from gocore_etcd._internal.shared.call import Call, unchanged_result
+from gocore_etcd._internal.shared.log import SingleWarning
+from gocore_etcd._internal.shared.running_work import RunningWork, Work
 from gocore_etcd._time import DEFAULT, USE_DEFAULT_TIMEOUT, wait_timeout_ns
 
 if TYPE_CHECKING:
@@ -70,6 +72,8 @@ class ClientBase:
         self._time_waited_in_outage = OutageWaitTime()
         """How long the exits of ``with`` blocks have recently waited for an unavailable etcd."""
         self._parts: Parts = {}
+        self._running_work = RunningWork()
+        self._txn_tested = SingleWarning()
         self._finish_init()
 
     @property
@@ -164,6 +168,12 @@ class ClientBase:
         self._process = dispatch.process_state()
         lifetime.add_client(self)
 
+    def _add_work(self, work: Work) -> None:
+        self._running_work.add(work)
+        # `close` may have just looked for the work of daemon threads.
+        if self._closing and not work.has_lasting_thread():
+            work.guard.end()
+
     def _close_call(self, timeout: Timeout) -> Call[None]:
         native, nanos = self._native_client("client.close"), wait_timeout_ns("client.close", timeout)
         if program.is_crashing():
@@ -172,6 +182,9 @@ class ClientBase:
         def start() -> _native.Operation:
             operation = _native.client_close(native, nanos)
             self._closing = True
+            for work in self._running_work.all():
+                if not work.can_be_awaited():
+                    work.guard.end()
             return operation
 
         return Call("client.close", start, self._mark_closed, cancellable=False)
@@ -188,4 +201,6 @@ class ClientBase:
             native.note_crash()
         operation = _native.client_close(native, USE_DEFAULT_TIMEOUT)
         self._closing = True
+        for work in self._running_work.all():
+            work.guard.end()
         return operation

@@ -4,7 +4,7 @@ use std::cell::Cell;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use gocore_etcd_core::bridge::{ForkGuarded, service_key, stream_until_end};
+use gocore_etcd_core::bridge::{ForkGuarded, call_or_explain, service_key, stream_until_end};
 use gocore_etcd_core::{Descriptor, PickOptions, ServiceView as CoreView, ViewOptions};
 use pyo3::IntoPyObjectExt;
 use pyo3::prelude::*;
@@ -34,7 +34,8 @@ impl ServiceView {
     }
 
     /// Picks an instance for a request that the program sends. `metadata`: the entries that the instance must have, and
-    /// those that are preferred. `filter` must return a true value for the instance.
+    /// those that are preferred. `filter` must return a true value for the instance. The result is a `ServiceCall`, or
+    /// a string that says why there is none.
     fn call(
         &self,
         py: Python<'_>,
@@ -42,7 +43,7 @@ impl ServiceView {
         filter: Option<&Bound<'_, PyAny>>,
         key: Option<&str>,
         weighted: bool,
-    ) -> PyResult<Option<ServiceCall>> {
+    ) -> PyResult<Py<PyAny>> {
         let raised = Cell::new(None);
         let accepts = |instance: &Descriptor| {
             let accepts = || {
@@ -66,9 +67,9 @@ impl ServiceView {
         if let Some(key) = key {
             options = options.key(key);
         }
-        let call = self.0.view(py)?.call(&options);
+        let call = call_or_explain(&self.0.view(py)?, &options);
         raised.take().map_or(Ok(()), Err)?;
-        Ok(call.map(|call| ServiceCall(ForkGuarded::new(call))))
+        call.map_or_else(|why| why.into_py_any(py), |call| ServiceCall(ForkGuarded::new(call)).into_py_any(py))
     }
 
     /// Reports whether a request to an instance has succeeded. A closed view needs no reports, and the request may have

@@ -19,6 +19,12 @@ use crate::shared::operation::Operation;
 #[pyclass(frozen, module = "gocore_etcd._native")]
 pub(crate) struct Candidacy(Releasable<gocore_etcd_core::Candidacy>);
 
+impl Drop for Candidacy {
+    fn drop(&mut self) {
+        self.0.warn_if_active("candidacy", |candidacy| candidacy.state() != CandidacyState::Resigned);
+    }
+}
+
 #[pymethods]
 impl Candidacy {
     #[getter]

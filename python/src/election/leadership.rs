@@ -2,7 +2,9 @@
 
 use std::sync::Arc;
 
+use futures_util::FutureExt;
 use gocore_etcd_core::Leadership as CoreLeadership;
+use gocore_etcd_core::bridge::work_ended;
 use pyo3::IntoPyObjectExt;
 use pyo3::prelude::*;
 
@@ -18,6 +20,12 @@ use crate::shared::operation::Operation;
 #[pyclass(frozen, module = "gocore_etcd._native")]
 pub(crate) struct Leadership(Releasable<CoreLeadership>);
 
+impl Drop for Leadership {
+    fn drop(&mut self) {
+        self.0.warn_if_active("leadership", CoreLeadership::is_leader);
+    }
+}
+
 impl Leadership {
     pub(crate) fn new(connection: Arc<Connection>, leadership: Arc<CoreLeadership>) -> Self {
         let key = leadership.key().to_owned();
@@ -31,6 +39,15 @@ lock_like_methods! { Leadership, "election", is_leader, resign as "election.resi
     fn identity(&self, py: Python<'_>) -> PyResult<String> {
         let op = "election.identity";
         catch_errors(py, op, || Ok(self.0.get(op)?.identity().as_ref().to_owned()))
+    }
+
+    /// Starts waiting until closing no longer waits for the leader's work; the result is None.
+    fn wait_for_work(&self, py: Python<'_>) -> PyResult<Operation> {
+        let call = Call::read("election.run", None);
+        catch_errors(py, call.op, || {
+            let ended = work_ended(self.0.get(call.op)?);
+            self.0.start_operation(call, |_| ended.map(Ok), |py, ()| Ok(py.None()))
+        })
     }
 } }
 

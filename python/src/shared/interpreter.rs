@@ -70,3 +70,10 @@ impl PackageItem {
         current.as_ref().unwrap_or(first.module.bind(py)).getattr(&first.name)
     }
 }
+
+/// Whether this thread has a Python frame. It has none while the interpreter drops the variables that `sys.exit` has
+/// left behind, which happens before the functions of `atexit` run.
+pub(crate) fn is_running_python_code() -> bool {
+    // SAFETY: the thread is attached, and the borrowed result is not dereferenced.
+    Python::try_attach(|_| unsafe { !ffi::PyEval_GetGlobals().is_null() }).unwrap_or(false)
+}

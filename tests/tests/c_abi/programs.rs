@@ -208,6 +208,11 @@ async fn cplusplus_programs_share_locks_and_start_jobs_once() {
 }
 
 #[tokio::test]
+async fn closing_waits_for_the_work_of_a_leader_and_mistakes_are_logged() {
+    run_cplusplus_program("closing.cpp").await;
+}
+
+#[tokio::test]
 async fn a_cplusplus_program_reads_in_pages_writes_and_commits() {
     run_cplusplus_program("kv.cpp").await;
 }

@@ -2,8 +2,9 @@
 
 use std::time::Duration;
 
-use gocore_etcd_core::{Client, Descriptor, ErrorKind, PickOptions, ServiceView, ViewOptions};
-use gocore_etcd_tests::{Proxy, Server, eventually};
+use gocore_etcd_core::{Client, ClientConfig, Descriptor, ErrorKind, PickOptions, ServiceView, ViewOptions};
+use gocore_etcd_tests::fixtures::client_of_user;
+use gocore_etcd_tests::{Log, Proxy, Server, eventually};
 use tokio::time::timeout;
 
 use crate::fixtures::{WAIT_TIMEOUT, client, client_of, delete, instance, put};
@@ -177,4 +178,29 @@ async fn an_instance_reported_as_failed_is_picked_again_after_a_success_or_at_an
     // The filter may use the view.
     let filter = |instance: &Descriptor| view.instances().contains(instance) && view.pick().is_some();
     assert!(view.pick_with(&PickOptions::new().filter(&filter)).is_some());
+}
+
+#[tokio::test]
+async fn a_call_without_an_instance_logs_once_why_the_view_may_lack_one() {
+    let (server, restricted) = (Server::plain().await, Server::with_restricted_user().await);
+    let log = Log::capture("warn");
+    let warnings = |view: &ServiceView, cause| {
+        assert!((0..2).all(|_| view.call(&PickOptions::new()).is_none()));
+        log.lines(&["a call gets no instance", cause]).len()
+    };
+    let client = client_of(&server).await;
+    assert_eq!(warnings(&view_of(&client, 0).await, ""), 0, "the service has none");
+    for name in ["a", "b"] {
+        assert_eq!(warnings(&client.service_view(name).expect("view"), "wait_synced"), 1);
+    }
+
+    let denied = client_of_user(&restricted).await.service_view("a").expect("view");
+    denied.wait_synced(0).await.expect_err("no permission");
+    assert_eq!(warnings(&denied, "permission denied"), 1);
+
+    let proxy = Proxy::start(server.address());
+    proxy.black_hole();
+    let client = Client::connect(ClientConfig::new([proxy.endpoint()]).lazy(true)).await.expect("lazy");
+    let view = client.service_view("a").expect("view");
+    eventually(WAIT_TIMEOUT, "a warning", async || (warnings(&view, "cannot reach etcd") == 1).then_some(())).await;
 }

@@ -164,3 +164,47 @@ async fn an_error_of_the_work_resigns_and_is_returned_unless_the_leadership_was_
     let refused = ours.run_as_leader_fallible("", "me", TTL, async |_| Ok(ControlFlow::Break(())));
     assert_eq!(refused.await.map_err(|error: gocore_etcd_core::Error| error.kind()), Err(ErrorKind::InvalidArgument));
 }
+
+#[tokio::test]
+async fn closing_keeps_the_leadership_until_the_work_reaches_an_await_or_the_time_is_up() {
+    let server = Server::plain().await;
+    let (other, log) = (client_of(&server).await, Log::capture("warn"));
+    for ends_in_time in [true, false] {
+        let client = client_of(&server).await;
+        let ((started, mut leaderships), (end_step, step)) = (mpsc::unbounded_channel(), std::sync::mpsc::channel());
+        let (leader, runtime) = (client.clone(), tokio::runtime::Handle::current());
+        let run = tokio::task::spawn_blocking(move || {
+            runtime.block_on(leader.run_as_leader("k", "me", TTL, |leadership| async {
+                started.send(leadership).expect("the test waits");
+                step.recv().expect("the test ends the step");
+                std::future::pending::<ControlFlow<()>>().await
+            }))
+        });
+        let leadership = leaderships.recv().await.expect("it leads");
+        timeout(Duration::from_millis(200), client.close()).await.expect_err("it waits");
+        assert!(!leadership.is_leader() && other.leader("k").await.expect("read").is_some());
+        if ends_in_time {
+            end_step.send(()).expect("the work waits");
+        }
+        client.close_within(Duration::from_secs(2)).await.expect("a second call shortens the wait");
+        assert!(other.leader("k").await.expect("read").is_none());
+        assert_eq!(log.lines(&["whose work still runs", leadership.key()]).len(), usize::from(!ends_in_time));
+        end_step.send(()).ok();
+        assert_eq!(run.await.expect("no panic").expect_err("closed").kind(), ErrorKind::Closed);
+    }
+}
+
+#[tokio::test]
+async fn closing_does_not_wait_for_work_in_the_calling_task() {
+    let server = Server::plain().await;
+    let (client, log, started) = (client_of(&server).await, Log::capture("warn"), tokio::sync::Notify::new());
+    let mut run = Box::pin(client.run_as_leader("k", "me", TTL, |_| {
+        started.notify_one();
+        std::future::pending::<ControlFlow<()>>()
+    }));
+    tokio::select! {
+        ended = &mut run => panic!("{ended:?}"),
+        () = started.notified() => client.close().await.expect("close"),
+    }
+    assert_eq!(log.lines(&["whose work still runs"]), [""; 0]);
+}

@@ -50,7 +50,7 @@ impl Recording {
         let outcome = Outcome { job: store.name.clone(), sender };
         // Before the check, so that a client that closes after it waits for the write.
         let final_write = store.client.contender_queue().announce_final_write();
-        if let Err(error) = lock.owner().check_held(op) {
+        if let Err(error) = lock.owner().check_may_finish(op) {
             outcome.sender.send_replace(Some(Err(error)));
             return Self(receiver);
         }

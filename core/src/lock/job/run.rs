@@ -11,7 +11,7 @@ use super::LOG;
 use super::record::{Record, RunResult, from_unix_millis};
 use super::recording::Recording;
 use super::store::JobStore;
-use crate::error::Result;
+use crate::error::{ErrorKind, Result};
 use crate::lock::Lock;
 use crate::lock_queue::Owner;
 use crate::time::SuspendAwareInstant;
@@ -45,8 +45,10 @@ impl Run {
         let settled = CancellationToken::new();
         // A run in a global variable is never dropped.
         let (tasks, job, watched) = (store.client.tasks().clone(), store.name.clone(), settled.clone());
+        let work_ended = lock.owner().work_ended();
         store.client.tasks().spawn_self_terminating(async move {
             watched.run_until_cancelled(tasks.closing()).await;
+            watched.run_until_cancelled(work_ended).await;
             warn_unless_settled(&watched, &job);
         });
         Self { lock, store, start_record, revision, started, recording: OnceLock::new(), settled }
@@ -102,7 +104,11 @@ impl Run {
         });
         let kv_client = self.store.client.kv_client().clone().with_op(op);
         recording.wait(&kv_client).await.map_err(|error| error.with_key_if_missing(self.key()))?;
-        self.lock.owner().release(op).await
+        match self.lock.owner().release(op).await {
+            // The result is recorded, and closing releases the lock.
+            Err(error) if error.kind() == ErrorKind::Closed => Ok(()),
+            released => released,
+        }
     }
 
     /// The lock, for a separate handle in C.

@@ -15,10 +15,11 @@ impl Owner {
     /// `Lost` if the lock or leadership is no longer held. Nothing was written then, unless `maybe_applied` is set.
     /// Otherwise the errors of a put.
     pub(crate) async fn put(&self, op: &'static str, key: Vec<u8>, value: Vec<u8>, options: PutOptions) -> Result<i64> {
-        self.check_held(op)?;
+        let interrupted = |_: &Error| self.contenders.running_work().mark_interrupted(self.id());
+        self.check_held(op).inspect_err(interrupted)?;
         let txn = Txn::new().guarded_by(self.guard()).then(Op::put_under(key.clone(), value, options.lease));
         let kv_client = self.contenders.kv_client.clone().with_op(op).with_request_timeout(options.timeout);
-        let committed = self.while_held(op, kv_client.commit(txn, CallKind::Write)).await;
+        let committed = self.while_held(op, kv_client.commit(txn, CallKind::Write)).await.inspect_err(interrupted);
         let result = committed.map_err(|error| error.with_key_if_missing(&key))?;
         if !result.succeeded {
             self.mark_key_gone();

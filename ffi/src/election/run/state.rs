@@ -6,16 +6,17 @@ use std::ffi::c_void;
 use std::mem;
 use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError, Weak};
 
-use gocore_etcd_core::bridge::{CancelToken, ForkGeneration};
+use gocore_etcd_core::Leadership;
+use gocore_etcd_core::bridge::{CancelToken, ForkGeneration, WorkGuard, begin_work_on_this_thread};
 use tokio::sync::oneshot;
 
 use super::GOCORE_ETCD_RUN_AGAIN;
 use crate::common::background::PendingCallback;
 use crate::common::callback::user_data::UserData;
+use crate::common::client_shared::ClientShared;
 use crate::common::executor::CallbackExecutor;
 use crate::common::executor::subscriber::{Handler, NextStep};
 use crate::common::lock_like::gocore_etcd_leadership;
-use crate::election::leadership::gocore_etcd_leadership_token;
 
 pub(super) type Start = extern "C" fn(user_data: *mut c_void, leadership: *mut gocore_etcd_leadership) -> i32;
 pub(super) type Stop = extern "C" fn(user_data: *mut c_void, token: i64);
@@ -46,7 +47,7 @@ enum Phase {
     #[default]
     Idle,
     /// The work has not been called yet.
-    Ready(gocore_etcd_leadership, oneshot::Sender<i32>),
+    Ready(Arc<Leadership>, Arc<ClientShared>, oneshot::Sender<i32>),
     Running {
         /// Whether a call of `stop` was scheduled.
         stop_requested: bool,
@@ -106,15 +107,17 @@ impl RunState {
         self.changed.notify_all();
     }
 
-    /// Marks the work as running. Returns its leadership and the sender for its result; None if no term is ready.
-    fn enter(&self) -> Option<(gocore_etcd_leadership, oneshot::Sender<i32>)> {
+    /// Marks the work as running. Returns its leadership, the guard for which closing waits, and the sender for its
+    /// result. None if no term is ready, or its leadership has already ended.
+    fn enter(&self) -> Option<(gocore_etcd_leadership, WorkGuard, oneshot::Sender<i32>)> {
         let mut state = self.lock();
+        let Phase::Ready(leadership, ..) = &state.phase else { return None };
+        let running = begin_work_on_this_thread(leadership)?;
         match mem::replace(&mut state.phase, Phase::Running { stop_requested: false }) {
-            Phase::Ready(leadership, returned) => Some((leadership, returned)),
-            other => {
-                state.phase = other;
-                None
+            Phase::Ready(leadership, client, returned) => {
+                Some((gocore_etcd_leadership::new(leadership, client), running, returned))
             }
+            Phase::Idle | Phase::Running { .. } => None,
         }
     }
 
@@ -147,12 +150,12 @@ pub(super) struct LeadershipTerm {
 
 impl LeadershipTerm {
     /// Begins a term. The work of the previous one must have returned.
-    pub(super) fn begin(run: &Arc<RunState>, leadership: gocore_etcd_leadership) -> Self {
+    pub(super) fn begin(run: &Arc<RunState>, leadership: Arc<Leadership>, client: Arc<ClientShared>) -> Self {
         let (sender, returned) = oneshot::channel();
         let mut state = run.lock();
         state.term += 1;
-        state.token = gocore_etcd_leadership_token(&leadership);
-        state.phase = Phase::Ready(leadership, sender);
+        state.token = leadership.token();
+        state.phase = Phase::Ready(leadership, client, sender);
         Self { run: run.clone(), number: state.term, returned }
     }
 
@@ -186,13 +189,15 @@ pub(super) struct Work {
 
 impl Handler for Work {
     fn call(&mut self, _: &CancelToken) -> NextStep {
-        let Some((mut leadership, returned)) = self.run.enter() else { return NextStep::Idle };
+        let Some((mut leadership, running, returned)) = self.run.enter() else { return NextStep::Idle };
         let result = self.user_data.call(|data| (self.start)(data, &mut leadership));
         if !self.run.created_in.is_current() {
             // The work forked, and this is the child: everything here belongs to the parent.
-            mem::forget((leadership, returned));
+            mem::forget((leadership, running, returned));
             return NextStep::End;
         }
+        // Before waiting for `stop`, which may be closing the client.
+        drop(running);
         self.run.leave();
         drop(leadership);
         // Fails if the run was cancelled: then nobody waits for the result.

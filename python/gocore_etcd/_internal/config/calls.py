@@ -37,6 +37,11 @@ Step: TypeAlias = _native.ConfigCandidate | _native.ConfigSnapshot | None
 
 NO_TOTAL_TIMEOUT: Final = RemainingTimeout(USE_DEFAULT_TIMEOUT)
 
+_REASON_RETURNED: Final = (
+    "the validator of %r has returned a string or an exception, which accepts the settings: to refuse them, `validate` "
+    "must `raise ValueError(reason)`"
+)
+
 _FORKED: Final = (
     "the manager of %r was made before a fork, so its settings no longer change in this process: make the client and "
     "the manager after the fork (with gunicorn: in post_worker_init, or without --preload)"
@@ -76,6 +81,7 @@ class ManagerCalls(Generic[T]):
     _native: _native.ConfigManager
     _converter: SettingsConverter[T]
     _validate: Callable[[T], object] | None
+    _reason_returned: log.SingleWarning
     _class_environment: bool
     _process: object
     """The process that has made the manager, or the forked child that was warned last."""
@@ -241,8 +247,11 @@ class ManagerCalls(Generic[T]):
         return ActiveSettings(converted, settings, document, overriding_lists=overriding_lists)
 
     def _check_valid(self, settings: T) -> None:
-        if self._validate is not None and check_predicate_result(self._validate(settings)) is False:
+        verdict = None if self._validate is None else check_predicate_result(self._validate(settings))
+        if verdict is False:
             raise ValueError("the validator gave no reason")
+        if isinstance(verdict, str | Exception) and verdict:
+            self._reason_returned.emit(_REASON_RETURNED, self._name)  # without the reason, which may have secrets
 
     def _active(self) -> ActiveSettings[T]:
         active: ActiveSettings[T] = self._native.get()

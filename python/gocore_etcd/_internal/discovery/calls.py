@@ -101,7 +101,7 @@ class ServiceViewBase:
         if where is None and prefer is None and key is None and not weighted:
             return self._native.pick()
         call = self._begin_call(where, prefer, key, weighted=weighted)
-        return None if call is None else call.instance()
+        return None if isinstance(call, str) else call.instance()
 
     def call(
         self,
@@ -130,7 +130,8 @@ class ServiceViewBase:
                 tuple of them, or a function that gets the exception and returns a true value.
 
         Raises:
-            UnavailableError: there is no instance. The block does not run.
+            UnavailableError: there is no instance. The block does not run. The message says if the view has not loaded
+                yet, cannot reach etcd or lacks the permission.
 
         The connection errors and timeouts of gRPC, aiohttp, httpx, httpx2, requests and urllib3 count too, also in an
         exception group; ``PoolTimeout`` does not. Classes in ``failure_if`` also match a cause. If blocks are nested,
@@ -148,7 +149,7 @@ class ServiceViewBase:
 
     def _begin_call(
         self, where: Where | None, prefer: Mapping[str, str] | None, key: str | None, *, weighted: bool
-    ) -> _native.ServiceCall | None:
+    ) -> _native.ServiceCall | str:
         op, required, function = "discovery.pick", {}, None
         if callable(where):
             function = _checked_predicate(where)

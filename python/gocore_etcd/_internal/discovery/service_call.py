@@ -50,7 +50,7 @@ class ServiceCall:
     """A call of one instance, for ``with`` and ``async with``. Created by ``ServiceView.call()``."""
 
     def __init__(
-        self, view: ServiceViewBase, begin: Callable[[], _native.ServiceCall | None], failure_if: FailureRule | None
+        self, view: ServiceViewBase, begin: Callable[[], _native.ServiceCall | str], failure_if: FailureRule | None
     ) -> None:
         self._view = view
         self._begin = begin
@@ -70,9 +70,9 @@ class ServiceCall:
 
     def _enter(self, frame: int) -> Descriptor:
         call = self._begin()
-        if call is None:
+        if isinstance(call, str):
             op, key = "discovery.call", self._view._native.key  # noqa: SLF001
-            message = f"{op}: unavailable: there is no instance to call key={key} (retryable)"
+            message = f"{op}: unavailable: {call} key={key} (retryable)"
             raise UnavailableError(message, op=op, key=key, retryable=True)
         self._with_blocks.append((frame, call, sys.exception()))
         return call.instance()

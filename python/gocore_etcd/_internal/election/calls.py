@@ -43,7 +43,11 @@ class LeadershipBase(LockLikeBase):
 
         A process that was stopped for longer than the TTL sees False in its first call. Once False, it stays False.
         """
-        return self._native.is_held()
+        return self._is_held()
+
+    def _wait_for_work(self) -> Call[None]:
+        """Wait until closing no longer waits for the leader's work."""
+        return Call("election.run", self._native.wait_for_work, discard_result)
 
     def _proclaim(self, identity: str, timeout: Timeout) -> Call[None]:
         op, native = "election.proclaim", self._native

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import asyncio
 import time
-from contextlib import suppress
+from contextlib import ExitStack, contextmanager, suppress
 from functools import partial
-from typing import TYPE_CHECKING, TypeVar
+from typing import TYPE_CHECKING, Any, TypeVar, cast
 
 from gocore_etcd._election import AGAIN, Again
 from gocore_etcd._errors import EtcdError, LostError
@@ -15,8 +15,9 @@ from gocore_etcd._internal.shared.handlers import SingleEvent, Subscription
 from gocore_etcd._internal.shared.handlers_async import EVENT_LOOP_RUNNER
 
 if TYPE_CHECKING:
-    from collections.abc import Awaitable, Callable
+    from collections.abc import Awaitable, Callable, Iterator
 
+    from gocore_etcd._internal.shared.call import Call
     from gocore_etcd.aio.election import Leadership
 
 T = TypeVar("T")
@@ -70,15 +71,12 @@ async def _while_leading(leadership: Leadership, work: Callable[[Leadership], Aw
     loop = asyncio.get_running_loop()
     was_cancelled = False
     try:
+        if not leadership._begin_work():  # noqa: SLF001
+            return AGAIN
         # `asyncio.timeout` cancels the work and can tell that from a cancellation of this task by others. It has no
         # deadline until the leadership is lost.
         async with asyncio.timeout(None) as deadline:
-
-            def on_end(lost: bool) -> None:
-                if lost or leadership._client._closing:  # noqa: SLF001
-                    deadline.reschedule(loop.time())
-
-            with Subscription(SingleEvent(leadership._wait_lost(None)), on_end, EVENT_LOOP_RUNNER).begin():  # noqa: SLF001
+            with _cancelling_at_end(leadership, lambda: deadline.reschedule(loop.time())):
                 try:
                     return await work(leadership)
                 except asyncio.CancelledError:
@@ -89,6 +87,34 @@ async def _while_leading(leadership: Leadership, work: Callable[[Leadership], Aw
         if was_cancelled:
             return AGAIN
         raise
+    finally:
+        leadership._leave()  # noqa: SLF001
+
+
+@contextmanager
+def _cancelling_at_end(leadership: Leadership, cancel: Callable[[], None]) -> Iterator[None]:
+    """Call ``cancel`` when the work of the current task must stop."""
+    client, task = leadership._client, cast("asyncio.Task[Any]", asyncio.current_task())  # noqa: SLF001
+    earlier_cancellations = task.cancelling()
+    with ExitStack() as subscriptions:
+
+        def after(call: Call[T], handler: Callable[[T], None]) -> None:
+            subscriptions.enter_context(Subscription(SingleEvent(call), handler, EVENT_LOOP_RUNNER).begin())
+
+        def on_end(lost: bool) -> None:
+            if lost:
+                cancel()
+            elif client._closing and task.cancelling() > earlier_cancellations:  # noqa: SLF001
+                # Another cancellation would interrupt its cleanup, for which closing keeps the leadership.
+                after(leadership._wait_for_work(), lambda _: cancel())  # noqa: SLF001
+            elif client._closing:  # noqa: SLF001
+                for work in client._running_work.all():  # noqa: SLF001
+                    if work.runs_in(task):  # a job inside the leader's work
+                        work.guard.mark_interrupted()
+                cancel()
+
+        after(leadership._wait_lost(None), on_end)  # noqa: SLF001
+        yield
 
 
 async def _release(leadership: Leadership) -> None:

@@ -27,7 +27,7 @@ def lead_until_done(campaign: Callable[[], Leadership], work: Callable[[Leadersh
         leadership = _retry(campaign)
         started = time.monotonic()
         try:
-            value = work(leadership)
+            value = _while_leading(leadership, work)
         except BaseException as error:
             if not is_only_loss(error):
                 _resign_and_check_lost(leadership, error)
@@ -44,6 +44,14 @@ def lead_until_done(campaign: Callable[[], Leadership], work: Callable[[Leadersh
             elif not _resign_and_check_lost(leadership):
                 return value
         time.sleep(backoff.pause_after(time.monotonic() - started))
+
+
+def _while_leading(leadership: Leadership, work: Callable[[Leadership], T | Again]) -> T | Again:
+    """Run the work, unless the leadership has already ended. Closing the client waits for it."""
+    try:
+        return work(leadership) if leadership._begin_work() else lazy_imports.election.AGAIN  # noqa: SLF001
+    finally:
+        leadership._leave()  # noqa: SLF001
 
 
 def _retry(attempt: Callable[[], T]) -> T:

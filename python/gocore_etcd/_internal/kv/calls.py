@@ -127,7 +127,8 @@ class KvBase(ClientPart):
         if not isinstance(guard, LockLikeBase | _native.Guard | None):
             raise TypeError(f"guard must be a Lock, a Leadership or a Guard, not {type(guard).__name__}")
         guards = [] if guard is None else [guard if isinstance(guard, _native.Guard) else guard.guard()]
-        return Call("kv.commit", lambda: _native.kv_txn(native, nanos, txn, guards), convert_txn_result)
+        convert = partial(convert_txn_result, self._client._txn_tested)  # noqa: SLF001
+        return Call("kv.commit", lambda: _native.kv_txn(native, nanos, txn, guards), convert)
 
     def _watch(self, key: Key | Range, start_revision: int, flags: tuple[bool, ...]) -> Events[WatchUpdate]:
         """Start a watch. ``flags`` is ``(prev_kv, no_put, no_delete, lossless)``."""

@@ -58,7 +58,7 @@ class PublishedBase(ReleasableBase):
         except WrongContextError:
             return f"{self._native.key!r} of the process before the fork"
 
-    def _check_held_on_enter(self) -> None:
+    def _begin_block(self) -> None:
         op, state, key = f"{self._op}.enter", self.state, self._native.key
         key = key if isinstance(key, str) else key.decode(errors="replace")
         if state is lazy_imports.registry.RegistrationState.CONFLICT:

@@ -39,12 +39,12 @@ class LeaseBase(LosableBase, LeaseArgument):
         A process that was stopped for longer than the TTL sees False in its first call. Once False, it stays False, and
         etcd deletes the keys of the lease soon.
         """
-        return self._native.is_held()
+        return self._is_held()
 
     def _describe(self) -> str:
         return f"{self.id:x} {'alive' if self._is_held() else 'ended'}"
 
-    def _check_held_on_enter(self) -> None:
+    def _begin_block(self) -> None:
         if not self._is_held():
             raise LostError(f"lease.enter: lost: it has ended id={self.id:x}", op="lease.enter")
 

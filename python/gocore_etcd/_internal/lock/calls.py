@@ -44,7 +44,7 @@ class LockBase(LockLikeBase):
 
         A process that was stopped for longer than the TTL sees False in its first call. Once False, it stays False.
         """
-        return self._native.is_held()
+        return self._is_held()
 
 
 def acquire(

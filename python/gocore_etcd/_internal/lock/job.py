@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Any, TypeVar
 
 from gocore_etcd import _native
-from gocore_etcd._errors import invalid
+from gocore_etcd._errors import ClosedError, LostError, invalid
 from gocore_etcd._internal.shared import lazy_imports
 from gocore_etcd._internal.shared.arguments import check_str
 from gocore_etcd._internal.shared.call import Call, discard_result
@@ -17,6 +17,7 @@ if TYPE_CHECKING:
     from datetime import datetime
 
     from gocore_etcd._internal.client import ClientBase
+    from gocore_etcd._internal.shared.running_work import Work
     from gocore_etcd._job import Job
 
 R = TypeVar("R", bound="RunBase")
@@ -42,7 +43,18 @@ class RunBase(LockLikeBase):
 
     def is_held(self) -> bool:
         """Return whether the run still holds the job's lock, as :meth:`Lock.is_held`."""
-        return self._native.is_held()
+        return self._is_held()
+
+    def _begin_work(self) -> Work | None:
+        if (work := super()._begin_work()) is not None:
+            work.mark_as_job()
+        return work
+
+    def _note_stop_seen(self) -> None:
+        super()._note_stop_seen()
+        # The work may have passed the run to another thread.
+        for work in self._work.copy():
+            work.guard.mark_interrupted()
 
     def _fail(self, reason: str, timeout: Timeout) -> Call[None]:
         op, native = "job.fail", self._native
@@ -50,6 +62,8 @@ class RunBase(LockLikeBase):
         return Call(op, lambda: native.fail(nanos, why), discard_result, cancellable=False)
 
     def _release_at_block_end(self, error: BaseException | None, timeout: Timeout) -> Call[None]:
+        if isinstance(error, ClosedError | LostError):  # possibly from another thread
+            self._note_stop_seen()
         # Only the type is stored, because the message may contain secrets.
         return self._release(timeout) if error is None else self._fail(type(error).__name__, timeout)
 

@@ -6,7 +6,7 @@ import logging
 from time import monotonic
 from typing import TYPE_CHECKING, Final
 
-from gocore_etcd._errors import DeadlineExceededError, LostError, UnavailableError
+from gocore_etcd._errors import ClosedError, DeadlineExceededError, LostError, UnavailableError
 from gocore_etcd._internal.shared.log import emit
 
 if TYPE_CHECKING:
@@ -89,6 +89,8 @@ class BlockExit:
         if isinstance(failure, LostError) and isinstance(body_error, Exception):
             return isinstance(body_error, LostError)
         body_error.add_note(f"and while releasing what the block held: {failure}")
+        if isinstance(failure, ClosedError):
+            return True  # Closing releases it, or reports why it cannot.
         emit(logging.WARNING, "not everything could be released after %s: %s", type(body_error).__name__, failure)
         return True
 

@@ -15,12 +15,14 @@ from gocore_etcd._internal.shared.arguments import Key, LeaseArgument, Value, ke
 from gocore_etcd._internal.shared.call import Call, unchanged_result
 from gocore_etcd._internal.shared.handlers import SingleEvent, Subscription
 from gocore_etcd._internal.shared.releasable import ReleasableBase
+from gocore_etcd._internal.shared.running_work import Work, note_stop_seen
 from gocore_etcd._loss import LossReason, convert_loss_reason
 from gocore_etcd._time import Timeout, request_timeout_ns, wait_timeout_ns
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
+    from gocore_etcd._internal.client import ClientBase
     from gocore_etcd._native import Guard, Leadership, Lease, Lock, Run
 
 N = TypeVar("N")
@@ -37,7 +39,9 @@ class LosableBase(ReleasableBase):
     @property
     def loss_reason(self) -> LossReason | None:
         """Why it was lost. None while it is held, and after its owner has released it. Never waits."""
-        return convert_loss_reason(self._native.loss_reason)
+        if (reason := self._native.loss_reason) is not None:
+            self._note_stop_seen()
+        return convert_loss_reason(reason)
 
     def on_lost(self, handler: Callable[[], object]) -> Subscription:
         """Call ``handler()`` once if this is lost, but not if it is released, which closing the client also does.
@@ -54,7 +58,13 @@ class LosableBase(ReleasableBase):
         ).begin()
 
     def _is_held(self) -> bool:
-        return self._native.is_held()
+        if not (is_held := self._native.is_held()):
+            self._note_stop_seen()
+        return is_held
+
+    def _note_stop_seen(self) -> None:
+        """Record that the application has learned that this is no longer held."""
+        note_stop_seen()
 
     def _wait_lost(self, timeout: Timeout) -> Call[bool]:
         """Wait until it ends. The result is whether it was lost; if not, it was released."""
@@ -69,6 +79,11 @@ class LockLikeBase(LosableBase):
     _state_labels: ClassVar[tuple[str, str]]
     """How ``repr`` shows that it is held, and that it is not."""
     _native: Lock | Leadership | Run
+
+    def __init__(self, client: ClientBase, native: Lock | Leadership | Run) -> None:
+        self._work: list[Work] = []
+        """One entry for each block that has not ended."""
+        super().__init__(client, native)
 
     @property
     def key(self) -> str:
@@ -88,14 +103,16 @@ class LockLikeBase(LosableBase):
 
         The lease is renewed every third of the TTL, so less than half of the TTL means that renewals are overdue.
         """
-        return self._native.remaining()
+        if not (seconds := self._native.remaining()):
+            self._note_stop_seen()
+        return seconds
 
     def guard(self) -> Guard:
         """Return a condition that etcd checks, for ``kv.txn(guard=...)``. It is true while this owner holds the key."""
         return self._native.guard()
 
     def _describe(self) -> str:
-        return f"{self.key!r} token={self.token} {self._state_labels[0 if self._is_held() else 1]}"
+        return f"{self.key!r} token={self.token} {self._state_labels[0 if self._native.is_held() else 1]}"
 
     def _put(self, key: Key, value: Value, lease: LeaseArgument | int, timeout: Timeout) -> Call[int]:
         op, native = f"{self._op}.put", self._native
@@ -104,8 +121,21 @@ class LockLikeBase(LosableBase):
         lease_number = lease_id(op, lease)
         return Call(op, lambda: native.put(nanos, raw_key, raw_value, lease_number), unchanged_result)
 
-    def _check_held_on_enter(self) -> None:
-        if not self._is_held():
+    def _begin_work(self) -> Work | None:
+        """Make ``close`` wait for the current thread or task, until :meth:`_leave`. Return None if this is not held."""
+        if (guard := self._native.begin_work()) is None:
+            return None
+        work = Work(guard)
+        self._client._add_work(work)  # noqa: SLF001
+        self._work.append(work)
+        return work
+
+    def _leave(self) -> None:
+        if self._work:
+            self._work.pop().guard.end()
+
+    def _begin_block(self) -> None:
+        if self._begin_work() is None:
             op = f"{self._op}.enter"
             raise LostError(f"{op}: lost: it is {self._state_labels[1]} any more key={self.key}", op=op, key=self.key)
 

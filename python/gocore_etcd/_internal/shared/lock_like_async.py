@@ -26,6 +26,7 @@ class Losable(LosableBase, Releasable):
             await run_async(self._wait_lost(timeout))
         except DeadlineExceededError:
             return False
+        self._note_stop_seen()
         return True
 
 

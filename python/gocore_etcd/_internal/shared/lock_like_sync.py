@@ -31,6 +31,7 @@ class Losable(LosableBase, Releasable):
             run_sync(self._wait_lost(timeout))
         except DeadlineExceededError:
             return False
+        self._note_stop_seen()
         return True
 
 

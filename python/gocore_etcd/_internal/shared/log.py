@@ -28,6 +28,18 @@ def emit(level: int, text: str, *args: object, name: str = NAME, with_traceback:
         logger.log(level, text, *args, exc_info=with_traceback, stacklevel=2)
 
 
+class SingleWarning:
+    """A warning about a mistake that the application may repeat often."""
+
+    def __init__(self) -> None:
+        self._is_first = iter([True])
+
+    def emit(self, text: str, *args: object) -> None:
+        """Log the warning, unless that was done before."""
+        if next(self._is_first, False):
+            emit(logging.WARNING, text, *args)
+
+
 class Reader:
     """The thread that passes the library's log records to Python's logging."""
 

@@ -25,7 +25,8 @@ class ReleasableBase:
     def __init__(
         self, client: ClientBase, native: Lock | Run | Leadership | Lease | Candidacy | Registration | Publication
     ) -> None:
-        # Keeps the client alive. When the client is deleted, it closes itself and warns.
+        # Keeps the client alive. When the client is deleted, it closes itself and warns. It comes first, so that what
+        # is deleted together with it, as at the end of `main`, needs no warning of its own.
         self._client = client
         self._native = native
         # Dropping the last reference releases it.
@@ -45,16 +46,19 @@ class ReleasableBase:
 
     def _enter(self) -> None:
         """Begin a ``with`` block."""
-        self._check_held_on_enter()
+        self._begin_block()
         # Forget how long earlier releases waited for an unavailable etcd, which would shorten the next one's timeout.
         self._client._time_waited_in_outage.reset()  # noqa: SLF001
+
+    def _leave(self) -> None:
+        """End a ``with`` block, after the release."""
 
     def _release_context(self, error: BaseException | None) -> BlockExit:
         """Return the context manager for the release at the end of a ``with`` block, whose body raised ``error``."""
         return BlockExit(self._client._time_waited_in_outage, error)  # noqa: SLF001
 
-    def _check_held_on_enter(self) -> None:
-        """Raise if it is no longer held, before the body of a ``with`` runs."""
+    def _begin_block(self) -> None:
+        """Prepare for the body of a ``with``. Raise if it is no longer held."""
 
     def _is_from_parent_process(self) -> bool:
         """Whether it belongs to the parent of this forked process, which must not release it."""

@@ -31,5 +31,8 @@ class Releasable(ReleasableBase):
         if self._is_from_parent_process():
             let_exit(error)
         else:
-            with self._release_context(error) as timeout:
-                await run_async(self._release_at_block_end(error, timeout))
+            try:
+                with self._release_context(error) as timeout:
+                    await run_async(self._release_at_block_end(error, timeout))
+            finally:
+                self._leave()

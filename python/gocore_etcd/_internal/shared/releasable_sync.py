@@ -28,5 +28,8 @@ class Releasable(ReleasableBase):
         self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None
     ) -> None:
         if not self._is_from_parent_process():
-            with self._release_context(error) as timeout:
-                run_sync(self._release_at_block_end(error, timeout))
+            try:
+                with self._release_context(error) as timeout:
+                    run_sync(self._release_at_block_end(error, timeout))
+            finally:
+                self._leave()

@@ -1,0 +1,42 @@
+//! Tells a client about work in C or Python that closing must wait for.
+
+use std::time::Duration;
+
+use crate::client::Client;
+use crate::election::Leadership;
+use crate::lock::Lock;
+use crate::lock_session::{Runner, WorkGuard};
+
+/// A lock or leadership under which the application works.
+pub trait WorkOwner {
+    /// Makes closing keep it until the result is dropped. None if it is no longer held.
+    fn begin_work(&self) -> Option<WorkGuard>;
+}
+
+impl WorkOwner for Lock {
+    fn begin_work(&self) -> Option<WorkGuard> {
+        self.owner().begin_work(None)
+    }
+}
+
+impl WorkOwner for Leadership {
+    fn begin_work(&self) -> Option<WorkGuard> {
+        self.owner().begin_work(None)
+    }
+}
+
+/// As [`WorkOwner::begin_work`], for work that has this thread to itself. See [`prepare_close`].
+pub fn begin_work_on_this_thread(leadership: &Leadership) -> Option<WorkGuard> {
+    leadership.owner().begin_work(Some(Runner::current()))
+}
+
+/// Call this on the thread that is about to close the client within `limit`. Closing then does not wait for the work on
+/// this thread, and for other work only for its share of `limit`.
+pub fn prepare_close(client: &Client, limit: Duration) {
+    client.limit_wait_for_work(limit);
+}
+
+/// Waits until the leader's work has ended, or closing no longer waits for it.
+pub fn work_ended(leadership: &Leadership) -> impl Future<Output = ()> + Send + 'static + use<> {
+    leadership.owner().work_ended()
+}

@@ -1,0 +1,261 @@
+"""Closing a client waits for the work under its locks before it releases them."""
+
+import asyncio
+import contextlib
+import threading
+from concurrent.futures import ThreadPoolExecutor
+
+import pytest
+
+from gocore_etcd import ClosedError, DeadlineExceededError, Descriptor
+
+ABANDONED = "whose work still runs"
+SHORT_WAIT = 0.2
+"""How long to wait to show that something does not happen, in seconds."""
+
+BLOCKS = {
+    "lock": lambda client: client.lock("k"),
+    "leadership": lambda client: client.campaign("k", "me"),
+    "job": lambda client: client.once("k", due=1e9),
+}
+
+
+@pytest.fixture
+def pool():
+    with ThreadPoolExecutor(8) as pool:
+        yield pool
+
+
+@contextlib.contextmanager
+def working(run, last_step=lambda _: None):
+    """Call ``run(work)`` on a thread. The work lasts until the end of the block, and then takes its last step."""
+    started, may_end, owners = threading.Event(), threading.Event(), []
+
+    def work(owner):
+        owners.append(owner)
+        started.set()
+        may_end.wait()
+        last_step(owner)
+
+    with ThreadPoolExecutor() as pool:
+        outcome = pool.submit(run, work)
+        try:
+            assert started.wait(60)
+            yield owners[0], outcome
+        finally:
+            may_end.set()
+
+
+def in_block(owner):
+    def run(work):
+        with owner:
+            work(owner)
+
+    return run
+
+
+@pytest.mark.parametrize("kind", [*BLOCKS, "run_as_leader", "leadership of a candidacy"])
+def test_the_owner_is_told_and_keeps_its_key_until_its_work_has_ended(client, other_client, pool, until, kind):
+    def run(work):
+        if kind in BLOCKS:
+            in_block(BLOCKS[kind](client))(work)
+        elif kind == "run_as_leader":
+            client.run_as_leader("k", "me")(work)()
+        else:
+            candidacy = client.candidacy("k", "me")
+            in_block(until(lambda: candidacy.leadership))(work)
+
+    lost = threading.Event()
+    with working(run) as (owner, _):
+        owner.on_lost(lost.set)
+        closing = pool.submit(client.close)
+        assert owner.wait_lost(timeout=60)
+        with pytest.raises(ClosedError):
+            owner.put("k", "v")
+        assert not lost.wait(SHORT_WAIT)
+        assert [each.token for each in other_client.contenders("k")] == [owner.token]
+    closing.result()
+    assert not other_client.contenders("k")
+
+
+def test_waiters_instances_and_plain_handles_leave_during_the_wait(client, other_client, pool, until):
+    client.register(Descriptor("billing", "1", "billing.test:80"))
+    _plain = client.lock("plain", ttl=600)
+    with other_client.lock("taken"), working(in_block(client.lock("k"))):
+        pool.submit(client.lock, "taken")
+        until(lambda: len(other_client.contenders("taken")) == 2)
+        pool.submit(client.close)
+        until(lambda: len(other_client.contenders("taken")) == 1)
+        until(lambda: not other_client.discover("billing") and not other_client.contenders("plain"))
+        assert other_client.contenders("k")
+
+
+@pytest.mark.parametrize(("ttl", "timeout"), [(600, 2), (2, 5)], ids=["half of the timeout", "the lease"])
+def test_work_that_outlasts_the_wait_is_named_and_gets_no_result(client, other_client, caplog, until, ttl, timeout):  # noqa: PLR0917
+    with working(in_block(client.once("k", due=1e9, ttl=ttl))) as (run, outcome):
+        client.close(timeout=timeout)
+        assert not other_client.contenders("k")
+        until(lambda: any(ABANDONED in line and run.key in line for line in caplog.messages))
+    assert isinstance(outcome.exception(), ClosedError)
+    assert other_client.jobs()[0].state == "interrupted"
+
+
+def swallow(call, *args):
+    with contextlib.suppress(ClosedError):
+        call(*args)
+
+
+LAST_STEPS = {
+    "nothing": ("succeeded", lambda _client, run, _pool: repr(run)),
+    "finish": ("succeeded", lambda _client, run, _pool: run.finish()),
+    "raises": ("failed", lambda *_: 1 / 0),
+    "is_held": ("interrupted", lambda _client, run, _pool: run.is_held()),
+    "wait_lost": ("interrupted", lambda _client, run, _pool: run.wait_lost()),
+    "remaining": ("interrupted", lambda _client, run, _pool: run.remaining()),
+    "catches Closed": ("interrupted", lambda client, *_: swallow(client.kv.get, "k")),
+    "is_held in a helper": ("interrupted", lambda _client, run, pool: pool.submit(run.is_held).result()),
+    "put in a helper": ("interrupted", lambda _client, run, pool: pool.submit(swallow, run.put, "k", "v").result()),
+    "Closed of a helper": ("interrupted", lambda client, _run, pool: pool.submit(client.kv.get, "k").result()),
+}
+
+
+@pytest.mark.parametrize("step", LAST_STEPS)
+def test_a_job_that_ends_during_the_wait_has_its_result_unless_it_saw_the_close(client, other_client, pool, step):
+    state, last_step = LAST_STEPS[step]
+    unrelated = client.lock("unrelated")
+    with working(in_block(client.once("k", due=1e9)), lambda run: last_step(client, run, pool)) as (_, outcome):
+        closing = pool.submit(client.close)
+        assert unrelated.wait_lost(timeout=60)
+        swallow(client.kv.get, "what other threads see does not count")
+    closing.result()
+    assert other_client.jobs()[0].state == state
+    assert (outcome.exception() is None) == (state == "succeeded")
+
+
+NOT_AWAITED = {
+    "the caller": "with suppress(ClosedError), client.lock('k'): client.close()",
+    "a signal handler": "signal.signal(signal.SIGTERM, lambda *_: client.close())\n"
+    "with suppress(ClosedError), client.lock('k'): signal.raise_signal(signal.SIGTERM)",
+    "the calling task": "asyncio.run(close_in_block())",
+    "a daemon thread": "hold(client.lock('k'), daemon=True); client.close()",
+    "the exit": "lock = client.lock('k').__enter__()",
+    "a released lock": "hold(lock := client.lock('k')); lock.unlock(); client.close()",
+    "a lost lock": "hold(lock := client.lock('k')); client.kv.delete(client.below('locks'))\n"
+    "lock.wait_lost(); client.close()",
+}
+
+PROGRAM = """
+import asyncio, signal, threading
+from contextlib import suppress
+from gocore_etcd import Client, ClosedError, aio
+
+def hold(lock, daemon=False):
+    def work():
+        with suppress(ClosedError), lock:
+            started.set()
+            ended.wait()
+    threading.Thread(target=work, daemon=daemon).start()
+    started.wait()
+
+async def close_in_block():
+    with suppress(ClosedError):
+        async with aio.Client(ENDPOINT, prefix=PREFIX) as client, client.lock("k"):
+            await client.close()
+
+client, started, ended = Client(ENDPOINT, prefix=PREFIX), threading.Event(), threading.Event()
+"""
+
+
+@pytest.mark.parametrize("case", NOT_AWAITED)
+def test_closing_does_not_wait_for(script, other_client, case):
+    code, _, stderr = script.run(f"{PROGRAM}{NOT_AWAITED[case]}\nended.set()")
+    assert code == 0, stderr
+    assert ABANDONED not in stderr
+    assert not other_client.contenders("k")
+
+
+@pytest.mark.parametrize("kind", BLOCKS)
+def test_closing_waits_for_the_block_of_another_task(run_with_aio_client, other_client, kind):
+    async def scenario(client):
+        with contextlib.suppress(ClosedError):
+            async with await BLOCKS[kind](client):
+                closing = asyncio.create_task(client.close())
+                await asyncio.sleep(SHORT_WAIT)
+                assert await asyncio.to_thread(other_client.contenders, "k")
+        await closing
+
+    run_with_aio_client(scenario)
+    assert [job.state for job in other_client.jobs()] == (["succeeded"] if kind == "job" else [])
+
+
+async def start_leader(client, clean_up):
+    """Return the task of a leader that awaits ``clean_up(leadership)`` when it is cancelled."""
+    leads = asyncio.Event()
+
+    @client.run_as_leader("k", "me")
+    async def work(leadership):
+        try:
+            leads.set()
+            await asyncio.Event().wait()
+        finally:
+            await clean_up(leadership)
+
+    task = asyncio.create_task(work())
+    await leads.wait()
+    return task
+
+
+@pytest.mark.parametrize("was_cancelled", [False, True])
+def test_an_async_leader_cleans_up_before_the_next_one_leads(run_with_aio_client, other_client, caplog, was_cancelled):
+    seen = []
+
+    async def clean_up(_leadership):
+        await asyncio.sleep(SHORT_WAIT)
+        seen.extend(await asyncio.to_thread(other_client.contenders, "k"))
+
+    async def scenario(client):
+        task = await start_leader(client, clean_up)
+        if was_cancelled:
+            task.cancel()
+        await client.close()
+        assert len(seen) == 1
+        with pytest.raises(asyncio.CancelledError if was_cancelled else ClosedError):
+            await task
+
+    run_with_aio_client(scenario)
+    assert "could be released" not in caplog.text
+
+
+@pytest.mark.parametrize("end", ["wait", "loss"])
+def test_a_cancelled_leader_is_cancelled_again_after_the(run_with_aio_client, end):
+    async def scenario(client):
+        task = await start_leader(client, lambda _: asyncio.Event().wait())
+        task.cancel()
+        if end == "loss":
+            await client.kv.delete(client.below("elections"))
+        else:
+            with contextlib.suppress(DeadlineExceededError):
+                await client.close(timeout=0.5)
+        await asyncio.wait([task], timeout=60)
+        assert task.cancelled()
+
+    run_with_aio_client(scenario)
+
+
+def test_a_job_that_swallows_the_cancellation_of_its_leader_stays_interrupted(run_with_aio_client, other_client):
+    async def scenario(client):
+        closing = []
+
+        @client.run_as_leader("leader", "me")
+        async def work(_leadership):
+            async with await client.once("k", due=1e9):
+                closing.append(asyncio.create_task(client.close()))
+                with contextlib.suppress(asyncio.CancelledError):
+                    await asyncio.Event().wait()
+
+        with pytest.raises(ClosedError):
+            await work()
+        await closing[0]
+
+    run_with_aio_client(scenario)
+    assert other_client.jobs()[0].state == "interrupted"

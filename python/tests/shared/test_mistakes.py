@@ -1,0 +1,125 @@
+"""Mistakes that look right get one warning that says what to write instead. Their results do not change."""
+
+import dataclasses
+import pickle
+
+import pytest
+
+from gocore_etcd import Compare, Op, TxnResult, UnavailableError
+from support.async_adapter import each_api
+from support.helpers import reserved_port
+
+PROGRAM = """
+import asyncio, os
+from gocore_etcd import Client, aio, config
+client = Client(ENDPOINT, prefix=PREFIX)
+"""
+
+
+@pytest.fixture
+def warnings_of(script):
+    """Run a program, whose log is complete when it has ended."""
+
+    def warnings_of(source):
+        code, _, stderr = script.run(PROGRAM + source, "-Wignore::DeprecationWarning")
+        assert code == 0, stderr
+        return stderr.splitlines()
+
+    return warnings_of
+
+
+def test_a_handle_that_is_collected_while_active_warns_once_for_each_client_and_kind(warnings_of):
+    lines = warnings_of("""
+for name in "ab":
+    assert client.try_lock(name)
+    client.campaign(name, "me")
+    client.candidacy(name, "me")
+    client.lease(10)
+async def main():
+    async with aio.Client(ENDPOINT, prefix=PREFIX) as client:
+        assert await client.try_lock("c")
+asyncio.run(main())
+""")
+    for line, kind in zip(lines, ["lock", "leadership", "candidacy", "lease", "lock"], strict=True):
+        assert f"a {kind} has ended" in line
+        assert "`with`" in line
+    assert "/locks/a" in lines[0]
+
+
+def test_handles_that_end_in_any_other_way_do_not_warn(warnings_of):
+    assert not warnings_of("""
+client.lock("released").unlock()
+with client.lease(10), client.candidacy("k", "me") as candidacy:
+    while not candidacy.leadership:
+        candidacy.next()
+del candidacy
+with Client(ENDPOINT, prefix=PREFIX) as closed:
+    lock = closed.lock("closed")
+lock = client.lock("forked, and kept until the exit")
+if os.fork() == 0:
+    with Client(ENDPOINT):
+        del lock
+    sys.exit()
+os.wait()
+def main():
+    local = client.lock("local")
+    sys.exit()
+main()
+""")
+
+
+@each_api
+def test_a_failed_transaction_is_true_and_warns_once(client, caplog):
+    key = client.key("owner")
+    won, lost, lost_again = (client.kv.txn([Compare.absent(key)], [Op.put(key, "me")]) for _ in range(3))
+    assert won
+    assert pickle.loads(pickle.dumps(lost)) == lost == TxnResult(*dataclasses.astuple(lost))
+    assert "succeeded" not in caplog.text
+    assert lost
+    assert lost_again
+    assert caplog.text.count("`result.succeeded`") == 1
+
+
+@each_api
+@pytest.mark.parametrize(("verdict", "count"), [("s3cret", 1), (ValueError("s3cret"), 1), ("", 0), (True, 0)])
+def test_a_validator_that_returns_its_reason_accepts_and_warns_once(make_manager, caplog, verdict, count):
+    manager = make_manager({"port": 1}, validate=lambda _: verdict)
+    manager.read()
+    manager.set("port", 2)
+    assert manager.get() == {"port": 2}
+    assert caplog.text.count("raise ValueError") == count
+    assert "s3cret" not in caplog.text
+
+
+def test_files_that_a_manager_does_not_read_are_named(warnings_of, tmp_path):
+    (tmp_path / "app.json").write_text('{"port": 2}')
+    ignored, first_start, second_start = warnings_of(f"""
+import dataclasses, datetime
+@dataclasses.dataclass
+class Settings:
+    port: int = 1
+    pause: datetime.timedelta = datetime.timedelta(seconds=90)
+config.Manager("app", Settings(), path={str(tmp_path)!r}, source=client.config_source("app"))
+for start in range(2):
+    manager = config.Manager("app", Settings(), path={str(tmp_path)!r})
+    assert manager.read() == manager.read() == Settings()
+""")
+    assert "`path` is ignored" in ignored
+    assert "app.json is not read" in first_start
+    assert "app.json is not read" in second_start
+
+
+@each_api
+def test_a_call_of_a_view_says_that_etcd_cannot_be_reached(api, until):
+    def message():
+        with pytest.raises(UnavailableError) as raised, view.call():
+            pass
+        assert "no instance" not in str(raised.value)
+        return str(raised.value)
+
+    with (
+        reserved_port() as port,
+        api.Client(f"127.0.0.1:{port.getsockname()[1]}", lazy=True) as client,
+        client.service_view("billing") as view,
+    ):
+        until(lambda: "cannot reach etcd" in message())

@@ -1,0 +1,105 @@
+// Each way of closing keeps a leadership while its work runs, and the log names mistakes that look right.
+// The C++ classes only call the C functions.
+
+#include "check.hpp"
+
+#include <filesystem>
+#include <fstream>
+#include <thread>
+
+enum class Way { close, close_async, destructor };
+
+static void test_closing_waits(etcd::Config config, const etcd::Client &other, Way way, bool dispatch)
+{
+    config.dispatch = dispatch;
+    Counter started, stopped, checked;
+    std::optional<etcd::Client> client = etcd::Client::connect(config);
+    const auto work = [&](const etcd::Leadership &leadership) {
+        started.add();
+        stopped.wait_until(1);
+        CHECK(leadership.wait_lost(60s));
+        std::this_thread::sleep_for(100ms); // nothing happens
+        CHECK(other.leader("closing"));
+        checked.add();
+        return etcd::Run::done;
+    };
+    const auto run = client->run_as_leader("closing", "me", {}, work, [&](int64_t) { stopped.add(); });
+    started.wait_until(1);
+    if (way == Way::close)
+        client->close();
+    if (way == Way::close_async)
+        client->close_async({}, [](const etcd::Error &) {});
+    client.reset();
+    CHECK(checked.count() == 1 && !other.leader("closing"));
+}
+
+static void test_work_that_closes(const etcd::Client &client, const etcd::Client &other)
+{
+    Counter closed;
+    const auto work = [&](const etcd::Leadership &) {
+        client.close();
+        CHECK(!other.leader("own"));
+        closed.add();
+        return etcd::Run::done;
+    };
+    const auto run = client.run_as_leader("own", "me", {}, work, [](int64_t) {});
+    closed.wait_until(1);
+}
+
+static void test_work_that_outlasts_the_wait(const etcd::Client &client, const etcd::Client &other)
+{
+    Counter started, may_end;
+    const auto work = [&](const etcd::Leadership &) {
+        started.add();
+        may_end.wait_until(1);
+        return etcd::Run::done;
+    };
+    const auto run = client.run_as_leader("slow", "me", {}, work, [](int64_t) {});
+    started.wait_until(1);
+    client.close_async(400ms, [](const etcd::Error &) {});
+    CHECK(other.campaign("slow", "next").is_leader());
+    may_end.add();
+}
+
+static void pass_over_files(const etcd::Client &client)
+{
+    etcd::ConfigManagerSettings settings;
+    settings.path = (std::filesystem::temp_directory_path() / "settings-XXXXXX").string();
+    CHECK(mkdtemp(settings.path.data()) != nullptr);
+    settings.defaults = R"({"port": 1})";
+    std::ofstream(settings.path + "/config.yaml") << "port: 1";
+    std::ofstream(settings.path + "/config.yml") << "port: 2";
+    etcd::ConfigManager::create(settings).read();
+    const auto source = client.config_source("closing");
+    settings.source = &source;
+    const auto with_both = etcd::ConfigManager::create(settings);
+    std::filesystem::remove_all(settings.path);
+}
+
+int main(int, char **argv)
+{
+    Recorder<std::string> warnings;
+    const auto log = etcd::subscribe_log(etcd::LogLevel::warn, [&](const etcd::LogRecord &record) {
+        for (const char *text : {"work still runs", "is not read", "is ignored", "gets no instance"})
+            if (record.message.find(text) != std::string::npos)
+                warnings.add(std::string(record.message));
+    });
+    auto config = config_of(argv);
+    const auto other = etcd::Client::connect(config);
+    for (const Way way : {Way::close, Way::close_async, Way::destructor})
+        for (const bool dispatch : {false, true})
+            test_closing_waits(config, other, way, dispatch);
+    test_work_that_closes(etcd::Client::connect(config), other);
+    test_work_that_outlasts_the_wait(etcd::Client::connect(config), other);
+    CHECK(warnings.nth(0).find("/elections/slow") != std::string::npos);
+
+    pass_over_files(other);
+    CHECK(warnings.nth(1).find("config.yml") != std::string::npos);
+    CHECK(warnings.nth(2).find("overlays") != std::string::npos);
+
+    // This etcd has no TLS, so the view never loads.
+    config.endpoints = {"https://" + config.endpoints[0].substr(config.endpoints[0].rfind('/') + 1)};
+    config.lazy = true;
+    CHECK(!etcd::Client::connect(config).service_view("billing").call());
+    CHECK(warnings.nth(3).find("because the view") != std::string::npos);
+}
