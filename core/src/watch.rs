@@ -147,7 +147,7 @@ impl Watches {
     /// pair. Sends no request, except that a lossless watch starts at once.
     pub(crate) fn watch_from(&self, range: Range, start: Option<i64>, prev_kv: bool, delivery: Delivery) -> Watch {
         let watch = self.watch(range, start.map(Cursor::at_user_revision), prev_kv, delivery).listed_in_status();
-        if delivery == Delivery::Lossless { watch.started() } else { watch }
+        if delivery.is_lossless() { watch.started() } else { watch }
     }
 
     /// As [`Watches::watch_from`], after the revision of a read.

@@ -21,8 +21,13 @@ const OP: &str = "kv.watch";
 /// (prev_kv, no_put, no_delete, lossless)
 type Flags = (bool, bool, bool, bool);
 
-fn options((prev_kv, no_put, no_delete, lossless): Flags) -> WatchOptions {
-    WatchOptions::new().prev_kv(prev_kv).no_put(no_put).no_delete(no_delete).lossless(lossless)
+fn options((prev_kv, no_put, no_delete, lossless): Flags, tolerate_proxy: bool) -> WatchOptions {
+    WatchOptions::new()
+        .prev_kv(prev_kv)
+        .no_put(no_put)
+        .no_delete(no_delete)
+        .lossless(lossless)
+        .tolerate_proxy(tolerate_proxy)
 }
 
 /// Starts a watch. It yields a `Snapshot`, `Changes` or `Connected`.
@@ -33,10 +38,11 @@ pub(crate) fn kv_watch(
     wanted: RangeArgument,
     start_revision: i64,
     flags: Flags,
+    tolerate_proxy: bool,
 ) -> PyResult<EventStream> {
     catch_errors(py, OP, || {
         let connection = client.connection(OP)?;
-        let options = options(flags).start_revision(start_revision);
+        let options = options(flags, tolerate_proxy).start_revision(start_revision);
         Ok(updates(&connection.runtime, connection.client.kv().watch_with(wanted.into_range(OP)?, options)?))
     })
 }
@@ -48,10 +54,13 @@ pub(crate) fn kv_watch_from_now(
     client: &Client,
     wanted: RangeArgument,
     flags: Flags,
+    tolerate_proxy: bool,
 ) -> PyResult<Operation> {
     catch_errors(py, OP, || {
         let (runtime, range) = (client.connection(OP)?.runtime.clone(), wanted.into_range(OP)?);
-        let start = |client: core::Client| async move { client.kv().watch_from_now(range, options(flags)).await };
+        let start = |client: core::Client| async move {
+            client.kv().watch_from_now(range, options(flags, tolerate_proxy)).await
+        };
         let convert = move |py: Python<'_>, watch| updates(&runtime, watch).into_py_any(py);
         client.prepare(Call::read(OP, USE_DEFAULT_TIMEOUT), start, convert)
     })

@@ -100,7 +100,7 @@ impl Client {
     /// # Errors
     /// InvalidArgument for `name`; Closed.
     pub fn watch_service_lossless(&self, name: &str) -> Result<ServiceWatch> {
-        self.service_watch(name, Delivery::Lossless)
+        self.service_watch(name, Delivery::Lossless { tolerates_proxy: false })
     }
 
     fn service_watch(&self, name: &str, delivery: Delivery) -> Result<ServiceWatch> {

@@ -82,6 +82,7 @@ pub struct WatchOptions {
     no_put: bool,
     no_delete: bool,
     lossless: bool,
+    tolerates_proxy: bool,
 }
 
 impl WatchOptions {
@@ -144,8 +145,15 @@ impl WatchOptions {
         self
     }
 
+    /// For the API of python-etcd3: a lossless watch continues with a warning where etcd's gRPC proxy may skip changes.
+    #[doc(hidden)]
+    pub fn tolerate_proxy(mut self, tolerates_proxy: bool) -> Self {
+        self.tolerates_proxy = tolerates_proxy;
+        self
+    }
+
     fn delivery(&self) -> Delivery {
-        if self.lossless { Delivery::Lossless } else { Delivery::EveryChange }
+        if self.lossless { Delivery::Lossless { tolerates_proxy: self.tolerates_proxy } } else { Delivery::EveryChange }
     }
 
     fn check(&self) -> Result<()> {

@@ -93,7 +93,7 @@ impl Buffer {
             self.shrink_if_slow(queue);
             // One who keeps taking changes may have more than the usual number: a pause would only slow it down.
             queue.bytes > MAX_BYTES
-                || (self.target.delivery == Delivery::Lossless && queue.changes.len() > MAX_LOSSLESS_CHANGES)
+                || (self.target.delivery.is_lossless() && queue.changes.len() > MAX_LOSSLESS_CHANGES)
         });
         if must_pause { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
     }
@@ -102,7 +102,7 @@ impl Buffer {
         let is_slow = |queue: &Queue| match self.target.delivery {
             Delivery::NewestState => true,
             Delivery::EveryChange => queue.progress_at.is_some_and(|at| at.elapsed() >= MAX_BREAK),
-            Delivery::Lossless => false,
+            Delivery::Lossless { .. } => false,
         };
         if queue.exceeds(MAX_CHANGES, MAX_BYTES) && is_slow(queue) && queue.shrink(MAX_CHANGES, MAX_BYTES) {
             let key = printable(&self.target.key);

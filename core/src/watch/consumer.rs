@@ -275,7 +275,7 @@ impl Watch {
                     };
                 }
                 &mut Interruption::Gone(why, revision) => match self.target.delivery {
-                    Delivery::Lossless => return Err(recovery::gone_error(&self.target, why, revision)),
+                    Delivery::Lossless { .. } => return Err(recovery::gone_error(&self.target, why, revision)),
                     _ => self.start_with_snapshot(why),
                 },
             }

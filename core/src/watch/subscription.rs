@@ -129,7 +129,7 @@ impl Subscription {
                     // Only this response has shown that the stream is at the proxy.
                     return self.recreate();
                 }
-                if self.buffer.target.delivery == Delivery::Lossless {
+                if !self.buffer.target.accept_shared_range() {
                     let revision = response.header.as_ref().map_or(0, |header| header.revision);
                     self.buffer.interrupt(Interruption::Gone(ResyncCause::SharedAtProxy, revision));
                     return Progress::Ended;
@@ -276,7 +276,7 @@ impl Subscription {
             self.buffer.set_connected(false);
         }
         match self.buffer.target.delivery {
-            Delivery::Lossless => self.fail(),
+            Delivery::Lossless { .. } => self.fail(),
             _ => self.buffer.interrupt(Interruption::Gone(ResyncCause::DroppedByProxy, 0)),
         }
     }

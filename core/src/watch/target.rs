@@ -1,6 +1,6 @@
 //! What a watch watches, and whether its state is current.
 
-use std::sync::atomic::AtomicBool;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use super::staleness::Staleness;
@@ -16,7 +16,16 @@ pub(crate) enum Delivery {
     /// Every change, as long as it keeps taking them. After a longer break, as [`Delivery::NewestState`].
     EveryChange,
     /// Every change, however slow it is. If they are not available any more, the watch ends.
-    Lossless,
+    Lossless {
+        /// Whether it continues with a warning where etcd's gRPC proxy may skip changes.
+        tolerates_proxy: bool,
+    },
+}
+
+impl Delivery {
+    pub(super) fn is_lossless(self) -> bool {
+        matches!(self, Self::Lossless { .. })
+    }
 }
 
 /// What is watched. The watch and its subscriptions share it.
@@ -31,6 +40,7 @@ pub(super) struct Target {
     pub(super) metrics: WatchMetrics,
     /// Whether the watch has waited for etcd to come back, also before it was first connected. Its consumer resets this.
     pub(super) had_outage: AtomicBool,
+    has_warned_of_proxy: AtomicBool,
 }
 
 impl Target {
@@ -50,7 +60,22 @@ impl Target {
             staleness,
             metrics,
             had_outage: AtomicBool::new(false),
+            has_warned_of_proxy: AtomicBool::new(false),
         }
+    }
+
+    /// Whether the watch continues although it shares its range at etcd's gRPC proxy. A lossless one then warns once.
+    pub(super) fn accept_shared_range(&self) -> bool {
+        let Delivery::Lossless { tolerates_proxy } = self.delivery else { return true };
+        if tolerates_proxy && !self.has_warned_of_proxy.swap(true, Ordering::Relaxed) {
+            tracing::warn!(
+                target: "gocore_etcd_core::watch::subscription",
+                key = printable(&self.key),
+                "etcd's gRPC proxy may skip changes of this watch: connect to the members, or let the user read the \
+                 key as a prefix"
+            );
+        }
+        tolerates_proxy
     }
 
     pub(super) fn range(&self) -> Range {

@@ -64,21 +64,17 @@ class Stream:
         self.has_ended = self.is_cancelled = False
         left_out = set(map(etcdrpc.WatchCreateRequest.FilterType, filters or ()))
         keys = Range.between(key or b"\0", range_end or b"")
+        request, lossless = etcdrpc.WatchCreateRequest, True
+        flags = (bool(prev_kv), request.NOPUT in left_out, request.NODELETE in left_out, lossless)
         try:
             with connection.use_for_watch() as client:
                 if start_revision:
                     # This also raises the error of an outage. A missing permission is reported by the watch.
                     with suppress(gocore_etcd.PermissionDeniedError):
                         self._started_at = client.kv.list(Range.key(keys.first, count_only=True)).revision
-                self._events = client.kv.watch(  # noqa: SLF001 - a `Watch` cannot wait together with others
-                    keys,
-                    start_revision=start_revision or 0,
-                    prev_kv=bool(prev_kv),
-                    no_put=etcdrpc.WatchCreateRequest.NOPUT in left_out,
-                    no_delete=etcdrpc.WatchCreateRequest.NODELETE in left_out,
-                    lossless=True,
-                    snapshot=False,
-                )._events
+                    self._events = client.kv._watch(keys, start_revision, flags, tolerate_proxy=True)  # noqa: SLF001
+                else:
+                    self._events = run_sync(client.kv._watch_from_now(keys, flags, tolerate_proxy=True))  # noqa: SLF001
         except ConnectionTimeoutError as error:
             raise WatchTimedOut(*error.args) from error.__cause__
 

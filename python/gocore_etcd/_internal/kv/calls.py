@@ -130,17 +130,26 @@ class KvBase(ClientPart):
         convert = partial(convert_txn_result, self._client._txn_tested)  # noqa: SLF001
         return Call("kv.commit", lambda: _native.kv_txn(native, nanos, txn, guards), convert)
 
-    def _watch(self, key: Key | Range, start_revision: int, flags: tuple[bool, ...]) -> Events[WatchUpdate]:
-        """Start a watch. ``flags`` is ``(prev_kv, no_put, no_delete, lossless)``."""
+    def _watch(
+        self, key: Key | Range, start_revision: int, flags: tuple[bool, ...], *, tolerate_proxy: bool = False
+    ) -> Events[WatchUpdate]:
+        """Start a watch. ``flags`` is ``(prev_kv, no_put, no_delete, lossless)``.
+
+        With ``tolerate_proxy``, a lossless watch continues with a warning where etcd's gRPC proxy may skip changes.
+        """
         op, native = "kv.watch", self._native
         wanted, start = as_range(op, key), check_revision(op, "start_revision", start_revision)
         _check_watch_flags(flags)
-        return Events(self._client, op, lambda: _native.kv_watch(native, wanted, start, flags), unchanged_result)
+        return Events(
+            self._client, op, lambda: _native.kv_watch(native, wanted, start, flags, tolerate_proxy), unchanged_result
+        )
 
-    def _watch_from_now(self, key: Key | Range, flags: tuple[bool, ...]) -> Call[Events[WatchUpdate]]:
+    def _watch_from_now(
+        self, key: Key | Range, flags: tuple[bool, ...], *, tolerate_proxy: bool = False
+    ) -> Call[Events[WatchUpdate]]:
         op, client = "kv.watch", self._client
         _check_watch_flags(flags)
-        start = partial(_native.kv_watch_from_now, self._native, as_range(op, key), flags)
+        start = partial(_native.kv_watch_from_now, self._native, as_range(op, key), flags, tolerate_proxy)
         return Call(op, start, lambda stream: Events(client, op, lambda: stream, unchanged_result))
 
 
