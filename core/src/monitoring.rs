@@ -13,11 +13,14 @@ use crate::time::unix_seconds;
 
 mod activity;
 mod metrics;
+mod missing;
 mod status;
 mod status_entries;
 
 use self::activity::LastAnswerTimes;
 pub(crate) use self::metrics::{Metrics, WatchMetrics, check_label};
+use self::missing::Managers;
+pub(crate) use self::missing::Missing;
 pub use self::status::{ClientStatus, EndpointStatus, HoldingStatus, LastError};
 use self::status_entries::StatusEntries;
 pub(crate) use self::status_entries::{StatusEntryKind, StatusGuard, StatusSource};
@@ -31,6 +34,7 @@ struct Inner {
     metrics: Metrics,
     activity: LastAnswerTimes,
     status_entries: StatusEntries,
+    managers: Managers,
     last_error: Mutex<Option<LastError>>,
 }
 
@@ -51,6 +55,15 @@ impl Monitor {
     /// Lists `holding` in the status of the client until the result is dropped.
     pub(crate) fn add_status_entry(&self, kind: StatusEntryKind, holding: Arc<dyn StatusSource>) -> StatusGuard {
         StatusGuard::new(self.clone(), kind, holding)
+    }
+
+    pub(crate) fn managers(&self) -> &Managers {
+        &self.0.managers
+    }
+
+    /// One item for each thing that the program wants and does not have.
+    pub(crate) fn missing(&self) -> Vec<Missing> {
+        [self.0.status_entries.missing(), vec![Missing::Config; self.0.managers.count_failing()]].concat()
     }
 
     pub(crate) fn last_error(&self) -> Option<LastError> {

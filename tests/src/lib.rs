@@ -21,7 +21,7 @@
 //! - [`conformance`]: the responses that every etcd must give, and so must the simulation's model of etcd
 //! - [`metrics`]: a server's metrics: requests by method, proposals
 //! - [`needs`](mod@needs): what this machine and its etcd can do
-//! - [`debian`]: packages of Debian, unpacked for the tests
+//! - [`debian`]: packages of Debian, unpacked for the tests; [`prometheus`]: its Prometheus
 //! - [`tls`]: valid and invalid certificates
 //! - [`process`]: agents: programs that use the library in their own processes, obey commands and report JSON events
 //! - [`agents`]: the agent programs, one per language
@@ -58,6 +58,7 @@ pub mod metrics;
 pub mod needs;
 mod port;
 pub mod process;
+pub mod prometheus;
 pub mod proxy;
 mod runtime;
 pub mod seed;

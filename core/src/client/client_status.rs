@@ -42,7 +42,7 @@ impl Client {
     /// Sends no request. Requests through [`Client::raw`] are not counted.
     /// [`ClientConfig::metric_label`](crate::ClientConfig::metric_label) adds constant labels.
     pub fn metrics(&self) -> String {
-        self.monitor().metrics().prometheus_text(&self.status())
+        self.monitor().metrics().prometheus_text(&self.status(), &self.monitor().missing())
     }
 
     pub(crate) fn monitor(&self) -> &Monitor {

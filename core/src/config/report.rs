@@ -1,5 +1,7 @@
 //! What a watching manager reports about the document of one source. No I/O. docs/storage-format.md has the format.
 
+use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
 use std::time::SystemTime;
 
 use futures_util::future::BoxFuture;
@@ -218,6 +220,9 @@ impl Stamp {
 
 /// A source that keeps the report of its manager. No call waits. The source adds who sends the report.
 pub trait Reporter: Send + Sync {
+    /// Counts the manager in the client's metrics while this flag is set, whether it sends reports or not.
+    fn add_to_metrics(&self, is_failing: &Arc<AtomicBool>);
+
     /// Keeps this report in the store. None if the manager has not decided yet: then the last report stays.
     fn send(&self, report: Option<Report>);
 

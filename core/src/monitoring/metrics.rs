@@ -13,6 +13,7 @@ use prometheus_client::metrics::gauge::{ConstGauge, Gauge};
 use prometheus_client::metrics::histogram::Histogram;
 use prometheus_client::registry::{Registry, Unit};
 
+use super::missing::Missing;
 use super::status::{ClientStatus, HoldingStatus};
 use super::status_entries::StatusEntryKind;
 use crate::error::{self, ErrorKind};
@@ -209,7 +210,7 @@ impl Metrics {
     }
 
     /// The metrics in the Prometheus text format.
-    pub(crate) fn prometheus_text(&self, status: &ClientStatus) -> String {
+    pub(crate) fn prometheus_text(&self, status: &ClientStatus, missing: &[Missing]) -> String {
         self.set_endpoints(status.endpoints.iter().map(|endpoint| endpoint.address.clone()).collect());
         let labels = self.labels.get().into_iter().flatten();
         let labels = labels.map(|(name, value)| (name.clone().into(), value.clone().into()));
@@ -228,6 +229,9 @@ impl Metrics {
         registry.register("watch_events_waiting", about, self.watches.waiting.clone());
         registry.register("connected", "1 while an endpoint answers", ConstGauge::new(i64::from(status.connected)));
         registry.register("held", "What the client holds and watches now", held(status));
+        let about =
+            "Instances and published keys that are not in etcd, and managers that could not apply what is stored";
+        registry.register("missing", about, count_by_kind(missing));
         let about =
             "How old the known state of a service, an election or a configuration may be; 0 while it is current";
         registry.register_with_unit("age", about, Unit::Seconds, ages(&status.watches));
@@ -269,6 +273,15 @@ fn held(status: &ClientStatus) -> Family<KindLabels, Gauge> {
     ] {
         let count = i64::try_from(listed.iter().filter(is_held).count()).unwrap_or(i64::MAX);
         family.get_or_create(&KindLabels { kind: kind.name() }).set(count);
+    }
+    family
+}
+
+fn count_by_kind(missing: &[Missing]) -> Family<KindLabels, Gauge> {
+    let family = Family::<KindLabels, Gauge>::default();
+    for (kind, name) in Missing::ALL {
+        let count = i64::try_from(missing.iter().filter(|it| **it == kind).count()).unwrap_or(i64::MAX);
+        family.get_or_create(&KindLabels { kind: name }).set(count);
     }
     family
 }

@@ -6,6 +6,7 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use super::Monitor;
+use super::missing::Missing;
 use super::status::HoldingStatus;
 use crate::sync::locked;
 use crate::time::unix_seconds;
@@ -45,6 +46,11 @@ pub(crate) trait StatusSource: Send + Sync {
     fn age(&self) -> Option<Duration> {
         None
     }
+
+    /// Its kind, if the program wants it to be in etcd and it is not.
+    fn missing(&self) -> Option<Missing> {
+        None
+    }
 }
 
 #[derive(Debug, Default)]
@@ -72,16 +78,23 @@ impl fmt::Debug for Entry {
 }
 
 impl StatusEntries {
+    /// Returns copies, because reading their state takes other locks.
+    fn of_kind(&self, kind: StatusEntryKind) -> Vec<Entry> {
+        locked(&self.0).entries.values().filter(|entry| entry.kind == kind).cloned().collect()
+    }
+
+    pub(super) fn missing(&self) -> Vec<Missing> {
+        self.of_kind(StatusEntryKind::Instance).iter().filter_map(|entry| entry.holding.missing()).collect()
+    }
+
     pub(super) fn statuses_of_kind(&self, kind: StatusEntryKind) -> Vec<HoldingStatus> {
-        // The entries are described after the list was unlocked, because reading their state takes other locks.
-        let entries: Vec<_> = locked(&self.0).entries.values().filter(|entry| entry.kind == kind).cloned().collect();
         let describe = |Entry { since, holding, .. }: Entry| HoldingStatus {
             key: holding.key(),
             state: holding.state(),
             since,
             age_seconds: holding.age().map(|age| age.as_secs_f64()),
         };
-        entries.into_iter().map(describe).collect()
+        self.of_kind(kind).into_iter().map(describe).collect()
     }
 }
 

@@ -59,7 +59,7 @@ async fn the_prometheus_text_has_each_metric_and_escapes_keys() {
     metrics.record_reregistration();
     metrics.watches().record_received(5);
     metrics.watches().update_backlog(0, 4);
-    let text = metrics.prometheus_text(&status);
+    let text = metrics.prometheus_text(&status, &[]);
     assert!(!text.contains("removed"), "{text}");
     for line in [
         r#"gocore_etcd_request_duration_seconds_count{operation="kv.get",result="ok"} 1"#,
@@ -101,7 +101,7 @@ async fn only_the_oldest_of_many_watches_have_a_series_and_each_series_has_the_c
     status.watches.extend((0..5000).map(|n| holding(&format!("/{}", n / 2), "behind", f64::from(n))));
     monitor.metrics().set_labels(&[("cluster".to_owned(), "a\"b".to_owned())].into());
     monitor.metrics().record_request("kv.get", Duration::ZERO, &Ok(()));
-    let text = monitor.metrics().prometheus_text(&status);
+    let text = monitor.metrics().prometheus_text(&status, &[]);
     assert_eq!(text.lines().filter(|line| line.starts_with("gocore_etcd_age_seconds")).count(), 100);
     assert!(text.contains(r#"key="/2499"} 4999"#), "{text}");
     assert!(text.lines().all(|line| line.starts_with('#') || line.contains(r#"cluster="a\"b""#)), "{text}");

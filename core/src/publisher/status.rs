@@ -11,7 +11,7 @@ use crate::error::{Error, ErrorKind, Result, printable};
 use crate::event_stream::EventStream;
 use crate::kv_client::KvClient;
 use crate::lease_client::{Lease, Ttl};
-use crate::monitoring::StatusSource;
+use crate::monitoring::{Missing, StatusSource};
 use crate::sync::locked;
 
 /// The `tracing` target. Users configure their logs by this name.
@@ -108,6 +108,10 @@ impl StatusSource for PublisherState {
             RegistrationState::Deregistered => "deregistered",
         }
     }
+
+    fn missing(&self) -> Option<Missing> {
+        self.status().is_missing().then(|| self.key_kind.instance_or_key(Missing::Instance, Missing::Key))
+    }
 }
 
 impl PublisherState {
@@ -118,6 +122,7 @@ impl PublisherState {
             is_healthy: (!spec.has_health_check).then_some(true),
             generation: 1,
             is_ended_by_owner: false,
+            is_replaced_by_owner: false,
             is_left_to_expire: false,
             last_value: None,
             awaited_generation: u64::from(!spec.background),
@@ -226,6 +231,8 @@ pub(super) struct Status {
     awaited_generation: u64,
     /// Whether the owner has ended the registration.
     pub(super) is_ended_by_owner: bool,
+    /// Whether a later publisher of the same client has taken the key.
+    pub(super) is_replaced_by_owner: bool,
     /// Whether the key stays after the end, until its lease expires.
     pub(super) is_left_to_expire: bool,
     /// Makes the value that is written just before the key is removed.
@@ -253,6 +260,14 @@ impl Status {
 
     fn is_wanted(&self) -> bool {
         !self.is_paused && self.is_healthy == Some(true)
+    }
+
+    /// Whether the owner wants the key in etcd, and it is not there or not ours.
+    fn is_missing(&self) -> bool {
+        use RegistrationState::{Conflict, Paused, Recovering};
+        let is_given_up = self.is_ended_by_owner || self.is_replaced_by_owner;
+        // The state stays `Paused` while etcd refuses to resume.
+        self.is_wanted() && !is_given_up && matches!(self.state(), Recovering | Conflict | Paused)
     }
 
     pub(super) fn value(&self) -> &Arc<[u8]> {

@@ -252,10 +252,11 @@ impl Task {
         let is_refused = self.exclusive && !self.ownership.was_stored();
         let kind = if is_refused { ErrorKind::AlreadyExists } else { ErrorKind::Conflict };
         let key_kind = self.shared.key_kind;
+        let is_replaced_by_owner = self.by_key.writer(&self.shared, other.lease) == Writer::Later;
         let what = match is_refused {
             // The other publisher may be in this process too.
             true => key_kind.instance_or_key("the id is registered already", "the key exists already"),
-            false if self.by_key.writer(&self.shared, other.lease) == Writer::Later => key_kind
+            false if is_replaced_by_owner => key_kind
                 .instance_or_key("this client has registered the id again", "this client has published the key again"),
             false => key_kind
                 .instance_or_key("another process has registered the same id", "another process has written the key"),
@@ -271,6 +272,7 @@ impl Task {
         self.shared.change(|status| {
             // The failure applies to every generation of the value.
             status.fail(u64::MAX, error);
+            status.is_replaced_by_owner = is_replaced_by_owner;
             status.set_not_registered(RegistrationState::Conflict);
         });
         std::future::pending().await

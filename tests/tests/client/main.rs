@@ -1,6 +1,7 @@
 //! The guarantees of the client, tested with a real etcd: connecting, failures, tokens, members and large messages.
 //! Each file contains one group of guarantees.
 
+mod alerts;
 mod auth;
 mod balancers;
 mod close;

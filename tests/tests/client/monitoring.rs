@@ -11,7 +11,7 @@ const TTL: Duration = Duration::from_secs(4);
 
 /// The value of a series, with its labels as in the text. Panics if it does not exist: Prometheus would miss its first
 /// increase.
-fn metric(client: &Client, name: &str) -> f64 {
+pub(crate) fn metric(client: &Client, name: &str) -> f64 {
     let text = client.metrics();
     let value = text.lines().find_map(|line| line.strip_prefix("gocore_etcd_")?.strip_prefix(name)?.strip_prefix(' '));
     value.unwrap_or_else(|| panic!("{name} is missing in\n{text}")).parse().expect("a number")

@@ -1,5 +1,6 @@
 //! Keeps the report of a manager in etcd, with a publisher.
 
+use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, Mutex, Weak};
 use std::time::Duration;
 
@@ -120,6 +121,10 @@ impl EtcdReporter {
 }
 
 impl Reporter for EtcdReporter {
+    fn add_to_metrics(&self, is_failing: &Arc<AtomicBool>) {
+        self.client.monitor().managers().add(is_failing);
+    }
+
     fn send(&self, report: Option<Report>) {
         let mut state = locked(&self.state);
         if !std::mem::replace(&mut state.is_active, true) && report.is_none() {

@@ -4,6 +4,7 @@
 //! candidate is a merged document that the program has yet to accept or refuse.
 
 use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 
 use super::environment::Environment;
@@ -71,7 +72,10 @@ impl Layers {
     pub(super) fn reset(&mut self) -> Generation {
         let generation = Generation { reset_count: self.reset_count() + 1, number: self.generation.number + 1 };
         let (flags, class_variables) = (self.flags.take(), std::mem::take(&mut self.class_variables));
-        *self = Self { generation, flags, class_variables, ..Self::new(self.sources.len(), self.names.clone()) };
+        let mut problems = std::mem::take(&mut self.problems);
+        problems.clear();
+        *self =
+            Self { generation, flags, class_variables, problems, ..Self::new(self.sources.len(), self.names.clone()) };
         generation
     }
 
@@ -231,6 +235,11 @@ impl Layers {
         let never_loaded = self.sources.iter().enumerate().filter(|(_, source)| source.version() == 0);
         let mut errors = never_loaded.map(|(at, _)| (at, self.problems.get(Problem::Source(at))));
         errors.find(|(_, error)| error.as_ref().is_none_or(Error::is_retryable))
+    }
+
+    /// Set while what is stored could not be applied.
+    pub(super) fn failure_flag(&self) -> &Arc<AtomicBool> {
+        self.problems.failure_flag()
     }
 
     pub(super) fn last_problem(&self) -> Option<Error> {

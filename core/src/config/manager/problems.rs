@@ -1,13 +1,19 @@
 //! Why the active configuration may not be the newest.
 
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use crate::error::Error;
+use crate::error::{Error, ErrorKind};
 use crate::time::SuspendAwareInstant;
 
-/// The problems that are not solved yet, each with its last error and the time when it began. The newest is last.
 #[derive(Default)]
-pub(super) struct Problems(Vec<(Problem, Error, SuspendAwareInstant)>);
+pub(super) struct Problems {
+    /// Each with its last error and the time when it began. The newest is last.
+    unsolved: Vec<(Problem, Error, SuspendAwareInstant)>,
+    /// Whether what is stored could not be applied. The metrics read it without the manager's locks.
+    is_failing: Arc<AtomicBool>,
+}
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Problem {
@@ -24,29 +30,49 @@ pub(super) enum Problem {
 impl Problems {
     pub(super) fn add(&mut self, problem: Problem, error: Error) {
         let since = self
-            .0
+            .unsolved
             .iter()
             .find(|(other, ..)| *other == problem)
             .map_or_else(SuspendAwareInstant::now, |(.., since)| *since);
-        self.remove(problem);
-        self.0.push((problem, error, since));
+        self.unsolved.retain(|(other, ..)| *other != problem);
+        self.unsolved.push((problem, error, since));
+        self.update_flag();
     }
 
     pub(super) fn remove(&mut self, problem: Problem) {
-        self.0.retain(|(other, ..)| *other != problem);
+        self.unsolved.retain(|(other, ..)| *other != problem);
+        self.update_flag();
+    }
+
+    pub(super) fn clear(&mut self) {
+        self.unsolved.clear();
+        self.update_flag();
+    }
+
+    pub(super) fn failure_flag(&self) -> &Arc<AtomicBool> {
+        &self.is_failing
+    }
+
+    fn update_flag(&self) {
+        let is_failing = self.unsolved.iter().any(|(problem, error, _)| match problem {
+            Problem::ConfigRefused | Problem::Handler => true,
+            // An outage has other metrics, and closing is the program's own decision.
+            Problem::Source(_) | Problem::WatchEnded => !error.is_retryable() && error.kind() != ErrorKind::Closed,
+        });
+        self.is_failing.store(is_failing, Ordering::Relaxed);
     }
 
     pub(super) fn get(&self, problem: Problem) -> Option<Error> {
-        self.0.iter().find(|(other, ..)| *other == problem).map(|(_, error, _)| error.clone())
+        self.unsolved.iter().find(|(other, ..)| *other == problem).map(|(_, error, _)| error.clone())
     }
 
     pub(super) fn last(&self) -> Option<Error> {
-        self.0.last().map(|(_, error, _)| error.clone())
+        self.unsolved.last().map(|(_, error, _)| error.clone())
     }
 
     /// The age of each problem that keeps a newer configuration from being applied.
     pub(super) fn ages(&self) -> impl Iterator<Item = Duration> {
-        self.0.iter().filter(|(problem, ..)| *problem != Problem::Handler).map(|(.., since)| since.elapsed())
+        self.unsolved.iter().filter(|(problem, ..)| *problem != Problem::Handler).map(|(.., since)| since.elapsed())
     }
 }
 

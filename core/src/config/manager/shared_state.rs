@@ -104,6 +104,8 @@ impl<V: Clone> SharedState<V> {
     /// Nothing is read yet, and the defaults are active.
     pub(super) fn new(settings: Settings, defaults: V) -> Arc<Self> {
         let layers = Layers::new(settings.sources.len(), settings.names.clone());
+        let reporters = settings.sources.iter().filter_map(|source| source.reporter());
+        reporters.for_each(|reporter| reporter.add_to_metrics(layers.failure_flag()));
         let active = ActiveConfig::of_defaults(Generation::default(), &settings, defaults.clone());
         Arc::new(Self {
             settings,

@@ -1,0 +1,147 @@
+//! What a program wants and does not have shows in its metrics, and the rules in examples/ alert on real faults.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use etcd_client::{DeleteOptions, Permission};
+use gocore_etcd_core::config::Manager;
+use gocore_etcd_core::{Client, ClientConfig, Descriptor, RegisterOptions, Registration, RegistrationState};
+use gocore_etcd_tests::fixtures::{WAIT_TIMEOUT, client_of, client_of_user};
+use gocore_etcd_tests::prometheus::Prometheus;
+use gocore_etcd_tests::skip::skips_long_test;
+use gocore_etcd_tests::{Server, eventually, skip_or_fail_in_ci};
+use serde_json::{Value, json};
+
+use crate::monitoring::metric;
+
+const RULES: &str = include_str!("../../../examples/prometheus-rules.yml");
+const TTL: Duration = Duration::from_secs(15);
+const PORT_KEY: &str = "/go-core/config/app/port";
+
+/// The numbers of instances, keys and managers.
+async fn until_missing(client: &Client, expected: [u8; 3]) {
+    let missing = || ["instance", "key", "config"].map(|kind| metric(client, &format!("missing{{kind=\"{kind}\"}}")));
+    let what = format!("{expected:?} are missing");
+    eventually(2 * WAIT_TIMEOUT, &what, async || (missing() == expected.map(f64::from)).then_some(())).await;
+}
+
+fn register(client: &Client) -> Registration {
+    let options = RegisterOptions::default();
+    client.register_in_background(Descriptor::new("api", "1", "127.0.0.1:1"), TTL, options).expect("it starts")
+}
+
+async fn until_state(instance: &Registration, state: RegistrationState) {
+    eventually(2 * WAIT_TIMEOUT, &format!("{state:?}"), async || (instance.state() == state).then_some(())).await;
+}
+
+/// A watching manager with two sources of one client.
+async fn manager(client: &Client) -> Manager<Value> {
+    let [base, overlay] = ["app", "overlay"].map(|name| client.config_source(name).expect("a source"));
+    let manager = Manager::new("app", json!({"port": 80})).source(base).overlay(overlay).strict(true);
+    manager.start_watch().await.expect("it starts");
+    manager
+}
+
+#[tokio::test]
+async fn an_instance_is_missing_while_etcd_refuses_it_but_not_while_it_is_paused() {
+    let server = Server::with_restricted_user().await;
+    let stranger = ClientConfig::new([server.endpoint()]).user("nobody", "wrong").lazy(true);
+    let (client, stranger) = (client_of_user(&server).await, Client::connect(stranger).await.expect("lazy"));
+    let (instance, refused) = (register(&client), register(&stranger));
+    until_missing(&client, [1, 0, 0]).await;
+    server.grant_permission(Permission::read_write("/go-core/").with_prefix()).await;
+    until_missing(&client, [0; 3]).await;
+    instance.pause().await.expect("paused");
+    until_missing(&client, [0; 3]).await;
+    server.grant_permission(Permission::read("/go-core/").with_prefix()).await;
+    instance.resume().await.expect_err("denied");
+    until_missing(&client, [1, 0, 0]).await;
+    until_missing(&stranger, [1, 0, 0]).await;
+    drop(refused);
+    until_missing(&stranger, [0; 3]).await;
+}
+
+#[tokio::test]
+async fn a_key_is_missing_if_another_client_has_taken_it_but_not_if_its_own_has() {
+    let server = Server::plain().await;
+    let (client, other) = (client_of(&server).await, client_of(&server).await);
+    let first = register(&client);
+    until_state(&first, RegistrationState::Registered).await;
+    let _ours = (register(&client), client.kv().publish("/key", "ours", TTL).await.expect("published"));
+    until_state(&first, RegistrationState::Conflict).await;
+    until_missing(&client, [0; 3]).await;
+    let _theirs = (register(&other), other.kv().publish("/key", "theirs", TTL).await.expect("published"));
+    until_missing(&client, [1, 1, 0]).await;
+}
+
+#[tokio::test]
+async fn a_manager_counts_once_while_it_cannot_apply_what_is_stored() {
+    let server = Server::plain().await;
+    let client = client_of(&server).await;
+    let manager = manager(&client).await;
+    manager.on_change(|_, new| assert_ne!(new["port"], 13, "a handler fails"));
+    for (port, count) in [("text", 1), ("80", 0), ("[", 1), ("80", 0), ("13", 1), ("81", 0), ("text", 1)] {
+        client.kv().put(PORT_KEY, port).await.expect("put");
+        until_missing(&client, [0, 0, count]).await;
+    }
+    manager.reset();
+    until_missing(&client, [0; 3]).await;
+    manager.read().await.expect_err("refused");
+    until_missing(&client, [0, 0, 1]).await;
+    drop(manager);
+    until_missing(&client, [0; 3]).await;
+}
+
+#[test]
+fn the_manual_shows_the_rules_and_each_says_what_to_do() {
+    assert!(include_str!("../../../docs/monitoring.md").contains(RULES));
+    assert_eq!(RULES.matches("- alert: ").count(), RULES.matches("description: ").count());
+}
+
+#[tokio::test]
+async fn each_alert_fires_under_its_fault_and_clears_after_it() {
+    const WHAT: &str = "the alerts in Prometheus";
+    if skips_long_test(WHAT) {
+        return;
+    }
+    let server = Server::plain().await;
+    let (client, other) = (client_of(&server).await, client_of(&server).await);
+    let shortened = RULES.replace("for: 1m", "for: 1s").replace("[5m]", "[10s]").replace("> 60", "> 2");
+    let prometheus = match Prometheus::start(&shortened, client.clone()).await {
+        Ok(prometheus) => prometheus,
+        Err(why) => return skip_or_fail_in_ci(WHAT, &format!("{why:#}")),
+    };
+    let mut untested: BTreeSet<_> = RULES.lines().filter_map(|line| line.trim().strip_prefix("- alert: ")).collect();
+    let mut until_firing = async |alert: &str| {
+        eventually(6 * TTL, alert, async || prometheus.firing().await.filter(|all| all.contains(alert))).await;
+        untested.remove(alert);
+    };
+    let until_clear = || eventually(6 * TTL, "no alert", async || prometheus.firing().await.filter(BTreeSet::is_empty));
+    let (ours, _manager, lock) =
+        (register(&client), manager(&client).await, client.lock("job", TTL).await.expect("lock"));
+    until_state(&ours, RegistrationState::Registered).await;
+    until_clear().await;
+
+    let theirs = register(&other);
+    until_firing("GocoreEtcdNotListed").await;
+    drop((ours, theirs));
+    let _ours = register(&client);
+    until_clear().await;
+
+    other.kv().put(PORT_KEY, "[").await.expect("put");
+    until_firing("GocoreEtcdConfigNotApplied").await;
+    other.kv().put(PORT_KEY, "81").await.expect("put");
+    until_clear().await;
+
+    server.client().await.delete(lock.key(), Some(DeleteOptions::new().with_prefix())).await.expect("delete");
+    until_firing("GocoreEtcdOwnershipLost").await;
+    until_clear().await;
+
+    server.freeze();
+    for alert in ["GocoreEtcdLateRenewals", "GocoreEtcdWatchBehind", "GocoreEtcdDisconnected"] {
+        until_firing(alert).await;
+    }
+    server.thaw();
+    until_clear().await;
+    assert_eq!(untested, BTreeSet::new());
+}
