@@ -21,6 +21,8 @@ const CLOCK_TOLERANCE: Duration = Duration::from_secs(2);
 const STATUS_TIMEOUT: Duration = Duration::from_secs(5);
 /// How often to check whether all addresses of a host name have been probed.
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
+/// Above this share of its quota, the size of a database is a warning.
+const QUOTA_WARNING_PERCENT: i64 = 80;
 /// The directories below the client's prefix that programs write to. `.gocore` has the library's own keys.
 const WRITTEN_DIRECTORIES: [&str; 5] = ["config", "elections", "locks", "services", ".gocore"];
 
@@ -35,6 +37,9 @@ struct Endpoint {
     /// How far the clock of this machine is ahead of the member's, in seconds. Unknown with TLS.
     clock_offset_s: Option<f64>,
     problems: Vec<String>,
+    /// What will become a problem. It does not change the exit code.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    warnings: Vec<String>,
 }
 
 #[derive(Debug, Default, Serialize)]
@@ -61,6 +66,9 @@ pub(crate) async fn run(settings: &Settings, output: Output) -> CliResult<ExitCo
         for Endpoint { endpoint, problems, .. } in &report.endpoints {
             print_message(&format!("{endpoint}: {}", problems.join("; ")));
         }
+    }
+    for Endpoint { endpoint, warnings, .. } in &report.endpoints {
+        warnings.iter().for_each(|warning| print_message(&format!("warning: {endpoint}: {warning}")));
     }
     result?;
     let is_fine = report.endpoints.iter().all(|endpoint| endpoint.problems.is_empty());
@@ -143,6 +151,7 @@ async fn examine(settings: &Settings, endpoint: String) -> CliResult<Endpoint> {
             found.is_leader = status.header().map(|header| header.member_id() == status.leader());
             found.problems.extend(known_server_problem(status.version()).map(|problem| format!("this etcd {problem}")));
             found.problems.extend(status.errors().iter().cloned());
+            found.warnings.extend(quota_warning(status.db_size(), status.db_size_quota()));
         }
         // Some versions of etcd let only root read it. The version is unknown then.
         Ok(Err(etcd_client::Error::GRpcStatus(status))) if status.message().contains("permission denied") => {}
@@ -156,6 +165,17 @@ async fn examine(settings: &Settings, endpoint: String) -> CliResult<Endpoint> {
         found.problems.push("its clock differs, so certificates and dates in the output may be wrong".to_owned());
     }
     Ok(found)
+}
+
+/// etcd reports its quota since 3.6. A negative one means that there is none.
+fn quota_warning(size: i64, quota: i64) -> Option<String> {
+    (quota > 0 && size.saturating_mul(100) > quota.saturating_mul(QUOTA_WARNING_PERCENT)).then(|| {
+        format!(
+            "its database uses {} % of its quota, beyond which writes fail: compact and defragment it, and set \
+             --auto-compaction-retention",
+            size.saturating_mul(100) / quota
+        )
+    })
 }
 
 /// Adds the cluster id, and what is wrong with the other addresses of a host name.

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use gocore_etcd_core::known_server_problem;
-use gocore_etcd_tests::{Auth, Server, ServerOptions};
+use gocore_etcd_tests::{Auth, Server, ServerOptions, needs_etcd};
 use serde_json::{Value, json};
 
 use crate::shell::{Job, Shell};
@@ -81,4 +81,24 @@ async fn a_lazy_registration_that_etcd_refuses_is_reported() {
     let mut job = shell.start(&["register", "api", "one", "10.0.0.1:80", "--lazy", "--", "sleep", "1000"]);
     let message = job.stderr_line().await;
     assert!(message.contains("unauthenticated"), "{message}");
+}
+
+#[tokio::test]
+async fn a_database_above_80_percent_of_its_quota_is_a_warning_with_the_same_exit_code() {
+    needs_etcd!("3.6.0", "the quota in the status");
+    const QUOTA: i64 = 8 << 20;
+    // Each put reaches the database at once, so its size does not lag.
+    let options = ServerOptions::new().quota_backend_bytes(QUOTA.unsigned_abs()).flag("--backend-batch-limit=1");
+    let server = Server::start(options).await;
+    let (shell, mut etcd) =
+        (Shell::open().await.with_env("ETCDCTL_ENDPOINTS", server.endpoint()), server.client().await);
+    let mut check_above = async |percent| {
+        while etcd.status().await.unwrap().db_size() <= QUOTA * percent / 100 {
+            etcd.put("/filler", vec![0; 50_000], None).await.unwrap();
+        }
+        shell.run(&["check", "--json"]).await
+    };
+    let (below, above) = (check_above(70).await, check_above(80).await);
+    assert!(!below.err.contains("quota") && above.err.contains("% of its quota"), "{below:?} {above:?}");
+    assert!(above.code == below.code && parse_json(&above.out)["endpoints"][0]["warnings"][0].is_string(), "{above:?}");
 }
