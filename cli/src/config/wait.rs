@@ -51,11 +51,20 @@ pub(super) struct Waiter<'a> {
     running_at_save: usize,
     /// The number of snapshots at the last look at the reports.
     snapshots: u64,
+    /// Since when the reports have shown no instance, without a break.
+    none_running_since: Option<Instant>,
 }
 
 impl<'a> Waiter<'a> {
     pub(super) fn new(live: LiveReports<'a>, goal: Goal) -> Self {
-        Self { snapshots: live.snapshots(), live, goal, at_save: BTreeSet::new(), running_at_save: 0 }
+        Self {
+            snapshots: live.snapshots(),
+            live,
+            goal,
+            at_save: BTreeSet::new(),
+            running_at_save: 0,
+            none_running_since: None,
+        }
     }
 
     /// Waits until a failure after a save can be blamed on that save.
@@ -234,6 +243,8 @@ impl<'a> Waiter<'a> {
         if has_changed {
             rollout.update(self.live.reports.clone());
         }
+        let runs_none = rollout.reporting().next().is_none();
+        self.none_running_since = runs_none.then(|| self.none_running_since.unwrap_or_else(Instant::now));
         Ok(())
     }
 }

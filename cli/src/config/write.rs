@@ -80,7 +80,9 @@ pub(super) struct WaitFlags {
     /// Restore what was stored before if an instance refuses, fails or vanishes, and wait for that too; implies --wait
     ///
     /// With --bake, it also restores it if enough instances reported at the save and too few run at the end, unless etcd
-    /// was unavailable meanwhile.
+    /// was unavailable meanwhile. The bake ends early once no instance has reported for an unbroken --wait-timeout, so
+    /// raise that for a service that restarts more slowly. A program that dies slowly and in order, or that only answers
+    /// with errors, is not detected.
     ///
     /// Before it saves, it waits for up to --wait-timeout until the instances have decided on what is stored, so that it
     /// is not blamed for somebody else's change. If an instance has missed a renewal of its lease, it also waits until

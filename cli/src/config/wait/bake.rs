@@ -10,7 +10,7 @@ use tokio::time::Instant;
 use super::Waiter;
 use crate::config::reports::{Progress, RENEWAL_TIMEOUT};
 use crate::config::verdict::{BakeResult, Verdict};
-use crate::failure::CliResult;
+use crate::failure::{CliResult, print_message};
 
 /// Within this time, a running program is seen to renew its lease. The report of a dead one may take longer to expire.
 const RENEWAL_TIME: Duration = Duration::from_secs(8);
@@ -68,17 +68,19 @@ impl Waiter<'_> {
             let verdict = Verdict::new(&rollout, min_instances, is_overdue, self.live.is_disconnected(), |_| true);
             return Ok(verdict.after_bake(false, running, BakeResult { at_save, ..BakeResult::default() }));
         }
+        if self.has_ended_all(&rollout) {
+            print_message("no instance has run for the whole --wait-timeout; raise it if a restart takes longer");
+        }
         let is_stored = match Reports(self.live.source).is_still_stored(saved).await {
             Err(error) if error.is_retryable() => None,
             is_stored => Some(is_stored?),
         };
         let is_disconnected = is_stored.is_none() || self.live.is_disconnected();
         let (running, open, enough) = (liveness.running(&rollout), liveness.open(&rollout), self.goal.enough());
-        let is_certain = !is_disconnected && !rollout.has_had_outage() && rollout.count(Outcome::Superseded) == 0;
         let result = BakeResult {
             at_save,
             is_overwritten: is_stored == Some(false),
-            has_lost_instances: is_certain && at_save >= enough && running + open.len() < enough,
+            has_lost_instances: !is_disconnected && self.can_blame_change(&rollout) && running + open.len() < enough,
         };
         let is_applied =
             is_baked && rollout.is_applied() && open.is_empty() && running >= enough && is_stored == Some(true);
@@ -86,9 +88,25 @@ impl Waiter<'_> {
         Ok(verdict.after_bake(is_applied, running, result))
     }
 
+    /// Whether a lack of instances would be due to the change.
+    fn can_blame_change(&self, rollout: &Rollout) -> bool {
+        self.running_at_save >= self.goal.enough()
+            && !rollout.has_had_outage()
+            && rollout.count(Outcome::Superseded) == 0
+    }
+
+    /// Whether the change must be undone now, because no instance runs and replacements have had their time.
+    fn has_ended_all(&self, rollout: &Rollout) -> bool {
+        self.goal.is_guarded
+            && self.none_running_since.is_some_and(|since| since.elapsed() >= self.goal.timeout)
+            && !self.live.is_disconnected()
+            && self.can_blame_change(rollout)
+    }
+
     async fn watch_for(&mut self, time: Duration, rollout: &mut Rollout) -> CliResult<()> {
         let (started, mut progress) = (Instant::now(), Progress::default());
         while !rollout.has_failed()
+            && !self.has_ended_all(rollout)
             && let Some(left) = time.checked_sub(started.elapsed())
         {
             progress.show(format!("baking in {} instances, {} s left", rollout.running().count(), left.as_secs() + 1));
@@ -108,7 +126,10 @@ impl Waiter<'_> {
         let (started, mut progress, mut liveness) = (Instant::now(), Progress::default(), Liveness::default());
         let mut is_overdue = false;
         liveness.await_all(rollout);
-        while !rollout.has_failed() && started.elapsed() < timeout.saturating_add(renewal_time) {
+        while !rollout.has_failed()
+            && !self.has_ended_all(rollout)
+            && started.elapsed() < timeout.saturating_add(renewal_time)
+        {
             let running = liveness.running(rollout);
             let has_enough = running >= self.goal.enough();
             if !is_overdue && started.elapsed() >= timeout {

@@ -6,7 +6,7 @@ use std::time::Duration;
 use gocore_etcd_tests::fixtures::WAIT_TIMEOUT;
 use gocore_etcd_tests::python::Python;
 use gocore_etcd_tests::{Agent, needs};
-use tokio::time::sleep;
+use tokio::time::{Instant, sleep, timeout};
 
 use super::instances::instance;
 use super::wait::{assert_exit, shell_with_limit_5, start_set};
@@ -39,6 +39,32 @@ async fn a_change_is_undone_if_enough_instances_ran_before_it_and_too_few_do_now
         scenario("2", 1, "and 1 run with it; it was rolled back", "limit: 5\n"),
         scenario("3", 1, "--min-instances is 3", "limit: 50\n"),
     );
+}
+
+#[tokio::test]
+async fn a_bake_ends_early_only_to_undo_a_change_after_which_no_instance_has_run_for_the_timeout() {
+    let scenario = async |flags: &[&str], is_undone| {
+        let shell = shell_with_limit_5().await;
+        let first = instance(&shell.client, &["app"], 100).await;
+        shell.until_reports("app", 1).await;
+        let (screen, terminal) = open_terminal();
+        let command =
+            [&["config", "set", "app", "limit", "50", "--bake", "1h", "--wait-timeout", "8s"], flags].concat();
+        let mut set = shell.command(&command).stderr(terminal).kill_on_drop(true).spawn().unwrap();
+        shown_until(&screen, "baking in 1").await;
+        drop(first);
+        shown_until(&screen, "baking in 0").await;
+        let replacement = instance(&shell.client, &["app"], 100).await;
+        let beyond_timeout = Duration::from_secs(10);
+        timeout(beyond_timeout, set.wait()).await.expect_err("the replacement has ended the gap");
+        let ended_at = Instant::now();
+        drop(replacement);
+        let exit = timeout(if is_undone { 4 * WAIT_TIMEOUT } else { beyond_timeout }, set.wait()).await;
+        assert_eq!(exit.ok().and_then(|status| status.unwrap().code()), is_undone.then_some(1));
+        assert!(ended_at.elapsed() >= Duration::from_secs(8), "the first gap does not count");
+        assert_eq!(stored(&shell).await, if is_undone { "limit: 5\n" } else { "limit: 50\n" });
+    };
+    tokio::join!(scenario(&["--rollback-if-refused"], true), scenario(&[], false));
 }
 
 #[tokio::test]
