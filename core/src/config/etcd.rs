@@ -34,6 +34,7 @@ use crate::time::{Deadline, SuspendAwareInstant};
 
 mod config_watch;
 mod edits;
+mod expansion_limits;
 mod history;
 mod known;
 mod leaves;
@@ -146,7 +147,8 @@ impl EtcdSource {
     ///
     /// # Errors
     /// NotFound if nothing is stored. Malformed if a value is not valid YAML; the error contains its key, line and
-    /// column.
+    /// column. Also if the aliases of all values add more than 100,000 keys and values, or if the paths in maps that are
+    /// stored under one key each have more than 16 MiB together. The error then has the key of one of the largest.
     ///
     /// # Cancel safety
     /// Safe: it only reads.

@@ -19,7 +19,7 @@ pub(crate) const MAX_DEPTH: usize = 64;
 
 /// How long the paths of a document in etcd may be together. Each repeats the names of its parents, so those of a small
 /// file can fill the memory. etcd recommends requests of at most 10 MiB.
-const MAX_PATH_BYTES: usize = 16 << 20;
+pub(crate) const MAX_PATH_BYTES: usize = 16 << 20;
 
 /// The leaves of a document by path.
 pub(crate) type Leaves = BTreeMap<String, Leaf>;

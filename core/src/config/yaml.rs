@@ -6,6 +6,7 @@
 mod decode;
 mod dialect;
 mod edit;
+mod expansion;
 mod layout;
 mod read;
 mod resolve;
@@ -16,8 +17,9 @@ mod write;
 
 #[cfg(test)]
 pub(crate) use decode::parse;
-pub(crate) use decode::{ParsedYaml, read};
+pub(crate) use decode::{ParsedYaml, UnexpandedYaml, read};
 pub(crate) use edit::edit_document;
+pub(crate) use expansion::Expansion;
 pub(crate) use layout::write_document;
 pub(crate) use read::MAX_BYTES;
 pub(crate) use write::write_inline;

@@ -91,7 +91,8 @@ impl ConfigWatch {
     /// # Errors
     /// Closed after the client was closed; the watch has ended. Any other error is returned once. The last document
     /// remains valid, and the next call continues the watch:
-    /// - Malformed for each value that is not valid YAML, with its key, line and column.
+    /// - Malformed for each value that is not valid YAML, with its key, line and column, or that
+    ///   [expands too much](EtcdSource::load).
     /// - PermissionDenied or Unauthenticated while the user may not read the configuration. When it may again, the
     ///   document is returned, even if it has not changed.
     ///

@@ -3,13 +3,13 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use super::map_keys_comment;
+use super::{expansion_limits, map_keys_comment};
 use crate::config::document::Document;
 use crate::config::flatten::unflatten;
 use crate::config::letter_case::lower;
 use crate::config::raw_value::RawValue;
 use crate::config::report::{Stamp, digest};
-use crate::config::yaml::{self, YamlError};
+use crate::config::yaml::{Expansion, UnexpandedYaml, YamlError};
 use crate::error::{Error, ErrorKind, Result, printable};
 use crate::kv_client::{KeyValue, Snapshot};
 
@@ -27,13 +27,25 @@ pub(super) struct Leaf {
     /// The map keys that lead to the value, if a YAML comment in the text lists them: `web # ["labels","k8s.io/app"]`.
     pub(super) map_keys: Option<Vec<String>>,
     pub(super) mod_revision: i64,
+    expansion: Expansion,
+    /// If not, `value` is an error.
+    is_expanded: bool,
 }
 
 impl Leaf {
-    /// Reads the text that is stored under `key`.
+    /// Reads the text that is stored under `key`. One with aliases or a map has no value before
+    /// [`expand_within_limits`], because that depends on the rest of the document.
     pub(super) fn new(key: &[u8], text: &[u8], mod_revision: i64) -> Self {
+        Self::read(key, text, mod_revision, false)
+    }
+
+    fn read(key: &[u8], text: &[u8], mod_revision: i64, may_expand: bool) -> Self {
         let utf8 = std::str::from_utf8(text).map_err(|error| not_utf8(text, error.valid_up_to()));
-        let parsed = utf8.clone().and_then(yaml::read);
+        let yaml = utf8.clone().and_then(UnexpandedYaml::read);
+        let expansion = yaml.as_ref().map(|yaml| yaml.expansion(key.len())).unwrap_or_default();
+        let is_expanded = may_expand || expansion == Expansion::default();
+        let parsed =
+            if is_expanded { yaml.and_then(UnexpandedYaml::expand) } else { Err(at_start("not expanded".into())) };
         let map_keys = match (utf8, &parsed) {
             (Ok(utf8), Ok(parsed)) => map_keys_comment::read(&path_of(key), utf8, &parsed.value),
             _ => None,
@@ -42,8 +54,27 @@ impl Leaf {
             Ok(parsed) => (Ok(parsed.value), parsed.warnings),
             Err(error) => (Err(error), Vec::new()),
         };
-        Self { text: text.into(), value, warnings, map_keys, mod_revision }
+        Self { text: text.into(), value, warnings, map_keys, mod_revision, expansion, is_expanded }
     }
+}
+
+/// Expands the values that fit into the limits of a document, and makes the others errors. The result depends only on the
+/// stored texts, so a watch and a load agree.
+pub(super) fn expand_within_limits(leaves: &mut Leaves) {
+    let growing: Vec<_> = leaves.iter_mut().filter(|(_, leaf)| leaf.expansion != Expansion::default()).collect();
+    let expansions: Vec<_> = growing.iter().map(|(_, leaf)| leaf.expansion).collect();
+    for ((key, leaf), refusal) in growing.into_iter().zip(expansion_limits::refusals(&expansions)) {
+        if let Some(why) = refusal {
+            let (text, value) = (Arc::clone(&leaf.text), Err(at_start(why)));
+            *leaf = Leaf { text, value, warnings: Vec::new(), map_keys: None, is_expanded: false, ..*leaf };
+        } else if !leaf.is_expanded {
+            *leaf = Leaf::read(key, &leaf.text, leaf.mod_revision, true);
+        }
+    }
+}
+
+fn at_start(what: String) -> YamlError {
+    YamlError { line: 1, column: 1, what }
 }
 
 fn not_utf8(value: &[u8], valid_up_to: usize) -> YamlError {
@@ -65,7 +96,9 @@ impl StoredState {
             let key = without_prefix(prefix, &kv.key)?;
             Some((key.to_vec(), Leaf::new(key, &kv.value, kv.mod_revision)))
         };
-        Self { revision, leaves: Arc::new(kvs.iter().filter_map(leaf).collect()) }
+        let mut leaves = kvs.iter().filter_map(leaf).collect();
+        expand_within_limits(&mut leaves);
+        Self { revision, leaves: Arc::new(leaves) }
     }
 
     /// The keys and values, as [`StoredState::read`] takes them.
@@ -95,7 +128,7 @@ impl StoredState {
         }
     }
 
-    /// The values that are not valid YAML.
+    /// The values that are not valid YAML, or that expand too much.
     pub(super) fn malformed_leaves(&self) -> impl Iterator<Item = (&Vec<u8>, &YamlError)> {
         self.values().filter_map(|(key, leaf)| Some((key, leaf.value.as_ref().err()?)))
     }

@@ -3,7 +3,7 @@
 //! Every save puts at least one key. Other clients detect a save by comparing mod revisions, which do not change
 //! when a key is only deleted.
 
-use super::leaves::{Leaf, Leaves, StoredState, path_of};
+use super::leaves::{Leaf, Leaves, StoredState, expand_within_limits, path_of};
 use super::map_keys_comment;
 use crate::config::flatten;
 use crate::config::yaml::write_inline;
@@ -37,6 +37,7 @@ impl SavedLeaves {
         for leaf in self.0.values_mut().filter(|leaf| leaf.mod_revision == PENDING_REVISION) {
             leaf.mod_revision = revision;
         }
+        expand_within_limits(&mut self.0);
         StoredState { revision, leaves: self.0.into() }
     }
 }

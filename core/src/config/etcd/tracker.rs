@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use super::leaves::{Leaf, StoredState, malformed, without_prefix};
+use super::leaves::{Leaf, StoredState, expand_within_limits, malformed, without_prefix};
 use crate::config::flatten::leaves_unchecked;
 use crate::config::source::{ConfigChange, changed_paths};
 use crate::config::value::Map;
@@ -85,6 +85,9 @@ impl Tracker {
                         Change::Delete { .. } => drop(leaves.remove(&key)),
                     }
                 }
+                if is_consistent {
+                    expand_within_limits(leaves);
+                }
                 self.stored.revision = revision;
                 self.changed = true;
                 self.consistent = is_consistent;
@@ -150,7 +153,9 @@ impl Tracker {
 
     fn unreported_error(&mut self) -> Option<Error> {
         let leaves = &self.stored.leaves;
-        self.reported_errors.retain(|key, revision| leaves.get(key).is_some_and(|leaf| leaf.mod_revision == *revision));
+        self.reported_errors.retain(|key, revision| {
+            leaves.get(key).is_some_and(|leaf| leaf.mod_revision == *revision && leaf.value.is_err())
+        });
         let unreported = |(key, leaf): (&Vec<u8>, &Leaf)| {
             let error = leaf.value.as_ref().err()?;
             let is_new = !key.is_empty() && !self.reported_errors.contains_key(key);

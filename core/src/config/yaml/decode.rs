@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use super::YamlError;
+use super::expansion::Expansion;
 use super::read::{Kind, MAX_NODES, Node, Tree};
 use super::resolve;
 use super::write::write_inline;
@@ -32,10 +33,28 @@ pub(crate) fn parse(text: &str) -> Result<Value, YamlError> {
 
 /// As [`parse`], with the text of each scalar.
 pub(crate) fn read(text: &str) -> Result<ParsedYaml, YamlError> {
-    let mut tree = Tree::read(text, MAX_NODES)?;
-    let mut warnings = std::mem::take(&mut tree.warnings);
-    warnings.extend(tree.nodes().iter().filter_map(|node| repeated_key(&tree, node)).take(MAX_REPEATED_KEYS));
-    Ok(ParsedYaml { value: root(&tree)?, warnings })
+    UnexpandedYaml::read(text)?.expand()
+}
+
+/// A text whose aliases are not resolved yet.
+pub(crate) struct UnexpandedYaml<'a>(Tree<'a>);
+
+impl<'a> UnexpandedYaml<'a> {
+    pub(crate) fn read(text: &'a str) -> Result<Self, YamlError> {
+        Tree::read(text, MAX_NODES).map(Self)
+    }
+
+    /// How much it grows at a path of this length.
+    pub(crate) fn expansion(&self, path_length: usize) -> Expansion {
+        Expansion::of(&self.0, path_length)
+    }
+
+    pub(crate) fn expand(self) -> Result<ParsedYaml, YamlError> {
+        let Self(mut tree) = self;
+        let mut warnings = std::mem::take(&mut tree.warnings);
+        warnings.extend(tree.nodes().iter().filter_map(|node| repeated_key(&tree, node)).take(MAX_REPEATED_KEYS));
+        Ok(ParsedYaml { value: root(&tree)?, warnings })
+    }
 }
 
 /// The warning about the first key that a map has twice.
@@ -82,8 +101,7 @@ impl<'a> Decoder<'a> {
     /// Refuses a node if aliases make the document too large, or nest it more deeply than the text does.
     fn check_limits(&mut self, node: &Node, depth: usize) -> Result<(), YamlError> {
         if self.alias_depth > 0 {
-            let length = if let Kind::Scalar(Value::Text(text)) = &node.kind { text.len() } else { 0 };
-            self.values_from_aliases += 1 + length / 64;
+            self.values_from_aliases += node.weight();
             if self.values_from_aliases > MAX_VALUES_FROM_ALIASES {
                 return Err(node.error("aliases make the document too large"));
             }

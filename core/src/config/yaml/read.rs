@@ -57,6 +57,20 @@ pub(super) enum Kind {
 }
 
 impl Node {
+    /// The length of a scalar. A number keeps its text, which may be as long as a string.
+    pub(super) fn text_length(&self) -> usize {
+        match &self.kind {
+            Kind::Scalar(Value::Text(text)) => text.len(),
+            Kind::Scalar(_) => self.end.saturating_sub(self.start),
+            _ => 0,
+        }
+    }
+
+    /// As how many values a copy by an alias counts, without the nodes inside it.
+    pub(super) fn weight(&self) -> usize {
+        1 + self.text_length() / 64
+    }
+
     pub(super) fn error(&self, what: impl Into<String>) -> YamlError {
         YamlError { line: self.line, column: self.column, what: what.into() }
     }

@@ -5,7 +5,7 @@
 //! and a copy is hardly larger than its content.
 
 pub(super) use crate::config::etcd::leaves::encode;
-use crate::config::etcd::leaves::{Leaf, Leaves};
+use crate::config::etcd::leaves::{Leaf, Leaves, expand_within_limits};
 pub(super) use crate::config::report::digest;
 
 /// None if the bytes are not a copy.
@@ -20,6 +20,7 @@ pub(super) fn decode(mut bytes: &[u8]) -> Option<Leaves> {
         leaves.insert(key.to_vec(), Leaf::new(key, text, /* mod_revision */ 0));
         bytes = rest.strip_prefix(b"\n")?;
     }
+    expand_within_limits(&mut leaves);
     Some(leaves)
 }
 

@@ -60,3 +60,15 @@ fn a_value_that_cannot_be_read_is_reported_with_its_key_line_and_column() {
         assert!(error.to_string().contains(position), "{error}");
     }
 }
+
+#[test]
+fn paths_are_limited_to_16_mib_unless_they_are_the_stored_keys() {
+    let name = "p".repeat((1 << 20) - 3);
+    let in_one_key =
+        |count| format!("{name}={{{}}}", ('a'..).take(count).map(|key| format!("{key}: 1, ")).collect::<String>());
+    assert!(document(&[in_one_key(16).as_bytes()]).is_ok());
+    assert!(document(&[in_one_key(17).as_bytes()]).is_err());
+    // Releases before 0.6.0 could save these, to a server that accepts such a request.
+    let keys: Vec<_> = ('a'..).take(17).map(|key| format!("{name}.{key}=1")).collect();
+    assert!(document(&keys.iter().map(String::as_bytes).collect::<Vec<_>>()).is_ok());
+}
