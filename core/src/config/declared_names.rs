@@ -3,11 +3,12 @@
 //! They do not in the names that a program declares, by its type or its defaults: Go stores `max_conns` as `maxconns`.
 //! The other entries of a map are data, where `ip-10-0-1-12` and `ip-10-0-11-2` are two hosts.
 
+use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::Arc;
 
 use super::flatten::MAX_DEPTH;
-use super::letter_case::{Matching, NameRule};
+use super::letter_case::{Matching, NameRule, is_joined_form_of, normalize_name};
 use super::value::{Map, Value};
 
 /// What a program's type says about a name, to which some names lead: [`Matching::Loose`] for a field,
@@ -25,14 +26,16 @@ pub(crate) struct Names {
 }
 
 struct Program {
-    defaults: Map,
+    defaults: DefaultPaths,
     of_type: Option<TypeRule>,
 }
 
 impl Names {
     /// Those of the whole configuration. Without a type, the defaults are the fields.
     pub(super) fn new(defaults: Map, of_type: Option<TypeRule>) -> Self {
-        Self { program: Some(Arc::new(Program { defaults, of_type })), ..Self::default() }
+        let mut paths = DefaultPaths::default();
+        paths.add_entries(&defaults);
+        Self { program: Some(Arc::new(Program { defaults: paths, of_type })), ..Self::default() }
     }
 
     /// For a document that consists of fields.
@@ -61,6 +64,16 @@ impl Names {
             others.next().is_some_and(is_same)
         })
     }
+
+    /// As [`Names::is_start_of`], for a `key` of a higher layer that Go may have stored without separators. Only for a
+    /// program that declares nothing, whose lower layers are all that is known of its fields.
+    pub(super) fn is_joined_start_of(&self, key: &str, known: &str) -> bool {
+        let declares_nothing =
+            self.program.as_ref().is_some_and(|it| it.of_type.is_none() && it.defaults.entries.is_empty());
+        let is_same = |name, other| Matching::Case.same(name, other) || is_joined_form_of(name, other);
+        let mut others = known.split('.');
+        declares_nothing && key.split('.').all(|name| others.next().is_some_and(|other| is_same(name, other)))
+    }
 }
 
 /// Nothing is declared.
@@ -80,7 +93,7 @@ impl NameRule for &Names {
         let by_type = program.of_type.as_ref().map(|rule| rule(&path[..path.len() - 1], name));
         let matching = match by_type {
             Some(Matching::Loose) => Matching::Loose,
-            _ if !has_path(&program.defaults, &path) => by_type.unwrap_or(Matching::Case),
+            _ if !program.defaults.contains(&path) => by_type.unwrap_or(Matching::Case),
             // An entry in the default of a map is declared, but it stands among data.
             Some(Matching::Case) => Matching::Words,
             Some(Matching::Words | Matching::Numbers) | None => Matching::Numbers,
@@ -89,20 +102,39 @@ impl NameRule for &Names {
     }
 }
 
-/// Whether the defaults have this path in any spelling. Each item of a list stands for all.
-fn has_path(defaults: &Map, path: &[&str]) -> bool {
-    defaults.iter().any(|(key, value)| {
-        key.split('.').zip(path).all(|(own, name)| Matching::Loose.same(own, name))
-            && value_has_path(value, path.get(key.split('.').count()..).unwrap_or_default())
-    })
+/// The paths of the defaults, with one level for each name. A write looks up each of its values here.
+#[derive(Default)]
+struct DefaultPaths {
+    /// By the name without case, `_` and `-`.
+    entries: BTreeMap<String, Self>,
+    /// Each item of a list stands for all.
+    items: Option<Box<Self>>,
 }
 
-fn value_has_path(value: &Value, path: &[&str]) -> bool {
-    match (value, path) {
-        (_, []) => true,
-        (Value::Map(map), _) => has_path(map, path),
-        (Value::List(items), [_, rest @ ..]) => items.iter().any(|item| value_has_path(item, rest)),
-        _ => false,
+impl DefaultPaths {
+    fn add_entries(&mut self, map: &Map) {
+        for (key, value) in map {
+            let names = key.split('.').take(MAX_DEPTH);
+            names.fold(&mut *self, |level, name| level.entries.entry(normalize_name(name)).or_default()).add(value);
+        }
+    }
+
+    fn add(&mut self, value: &Value) {
+        match value {
+            Value::Map(map) => self.add_entries(map),
+            Value::List(items) => items.iter().for_each(|item| self.items.get_or_insert_default().add(item)),
+            _ => {}
+        }
+    }
+
+    /// Whether the defaults have this path in any spelling.
+    fn contains(&self, path: &[&str]) -> bool {
+        let Some((name, rest)) = path.split_first() else { return true };
+        self.entries
+            .get(&normalize_name(name))
+            .into_iter()
+            .chain(self.items.as_deref())
+            .any(|below| below.contains(rest))
     }
 }
 

@@ -7,7 +7,7 @@ use std::sync::Arc;
 use self::lists::{AmbiguousChange, ListChange, MapsInChanges, hide_unknown_fields};
 use super::change::{Change, difference, set};
 use super::declared_names::Names;
-use super::path::{Path, value_at};
+use super::path::{KeyIndex, Path, value_at};
 use super::value::{Map, Value};
 use crate::error::{Error, ErrorKind, Result};
 
@@ -56,15 +56,23 @@ pub(super) struct LeafEdit {
 
 impl LeafEdit {
     /// Whether this new entry would overwrite a stored one that the program has read under another spelling, and keeps.
-    pub(super) fn replaces_other_spelling(&self, before: &Map, wanted: &Map, stored: &Map, names: &Names) -> bool {
-        let (stored_path, current) = locate(stored, &self.change.path, true, names);
+    pub(super) fn replaces_other_spelling<'a>(
+        &self,
+        before: &'a Map,
+        wanted: &Map,
+        stored: &'a Map,
+        names: &Names,
+        index: &KeyIndex<'a>,
+    ) -> bool {
+        let (stored_path, current) = locate(stored, &self.change.path, true, names, index);
         // The program's own code may have changed the spelling, also that of data.
         let names = &Names::all_fields();
-        let is_same_entry =
-            |read: &[String]| value_at(wanted, read).is_some() && locate(stored, read, false, names).0 == stored_path;
+        let is_same_entry = |read: &[String]| {
+            value_at(wanted, read).is_some() && locate(stored, read, false, names, index).0 == stored_path
+        };
         self.is_new
             && current.is_some()
-            && find(before, &self.change.path, names).is_some_and(|(read, _)| is_same_entry(&read))
+            && find_with(before, &self.change.path, names, index).is_some_and(|(read, _)| is_same_entry(&read))
     }
 
     /// The path, if the value is removed.
@@ -74,9 +82,9 @@ impl LeafEdit {
 
     /// For a program whose defaults define its schema (`Manager::strict`): fields of list items that the defaults lack
     /// are unknown to it.
-    pub(super) fn hide_unknown_fields(&mut self, defaults: &Map) {
+    pub(super) fn hide_unknown_fields<'a>(&mut self, defaults: &'a Map, index: &KeyIndex<'a>) {
         if let (Some(Value::List(items)), Some(defaults)) =
-            (&self.change.value, list_at(defaults, &self.change.path, &Names::all_fields()))
+            (&self.change.value, list_at(defaults, &self.change.path, &Names::all_fields(), index))
         {
             hide_unknown_fields(&mut self.items_before, defaults, items);
         }
@@ -90,23 +98,24 @@ impl Edit {
     /// Conflict if one of the values was changed since the program received it. InvalidArgument for a change
     /// of a list that would lose stored values, or store values of another layer.
     pub fn changes(&self, stored: Option<&Map>) -> Result<Vec<Change>> {
-        self.leaves.iter().try_for_each(|leaf| self.check_list_from_other_layer(leaf))?;
+        let index = &KeyIndex::new();
+        self.leaves.iter().try_for_each(|leaf| self.check_list_from_other_layer(leaf, index))?;
         let Some(stored) = stored else { return Ok(difference(&Map::new(), &self.whole_document)) };
         let (mut wanted, names) = (stored.clone(), &self.names);
         let changed_maps = MapsInChanges::of(self.leaves.iter().filter_map(|leaf| leaf.change.value.as_ref()));
         for leaf in &self.leaves {
             let LeafEdit { change: Change { path, value }, is_new, .. } = leaf;
-            let (stored_path, current) = locate(stored, path, *is_new, names);
+            let (stored_path, current) = locate(stored, path, *is_new, names, index);
             if let Some(last_read) = &self.last_read_document {
                 let is_same = !self.same_value_conflicts && current == value.as_ref();
                 let mut seen = [&**last_read].into_iter().chain(&self.refused_document);
-                if !is_same && seen.all(|seen| locate(seen, path, *is_new, names).1 != current) {
+                if !is_same && seen.all(|seen| locate(seen, path, *is_new, names, index).1 != current) {
                     let why = format!("{:?} was changed by somebody else", Path::of(path));
                     return Err(Error::new(ErrorKind::Conflict, OP).with_detail(why));
                 }
             }
-            let was_read =
-                self.last_read_document.is_some() && find(&self.from_other_layers, path, &self.names).is_none();
+            let was_read = self.last_read_document.is_some()
+                && find_with(&self.from_other_layers, path, &self.names, index).is_none();
             let value =
                 if was_read { with_unknown_fields(leaf, current, &changed_maps, names) } else { Ok(value.clone()) };
             let value = value.map_err(|AmbiguousChange| refused_list(path, AMBIGUOUS))?;
@@ -117,14 +126,17 @@ impl Edit {
 
     /// Refuses the change of a list that the program has from another layer, if it would store values of that layer or
     /// lose the stored items that the layer hides.
-    fn check_list_from_other_layer(&self, leaf: &LeafEdit) -> Result<()> {
+    fn check_list_from_other_layer<'a>(&'a self, leaf: &LeafEdit, index: &KeyIndex<'a>) -> Result<()> {
         let Change { path, value } = &leaf.change;
-        if find(&self.from_other_layers, path, &self.names).is_none() {
+        if find_with(&self.from_other_layers, path, &self.names, index).is_none() {
             return Ok(());
         }
         let items = value.as_ref().and_then(Value::as_list).unwrap_or_default();
-        let stored =
-            self.last_read_document.as_deref().and_then(|read| list_at(read, path, &self.names)).unwrap_or_default();
+        let stored = self
+            .last_read_document
+            .as_deref()
+            .and_then(|read| list_at(read, path, &self.names, index))
+            .unwrap_or_default();
         let change = ListChange { items, before: &leaf.items_before, stored };
         if change.stores_other_layers_values() {
             return Err(refused_list(path, COPIES_VALUES));
@@ -198,12 +210,12 @@ fn merged_item(
             merged_list(ListChange { items, before, stored }, changed_maps, names)
         }
         (Value::Map(item), Value::Map(before), Value::Map(stored)) => {
-            let mut merged = stored.clone();
+            let (mut merged, index) = (stored.clone(), &KeyIndex::new());
             for leaf in leaf_edits(before, item) {
-                if leaf.replaces_other_spelling(before, item, stored, names) {
+                if leaf.replaces_other_spelling(before, item, stored, names, index) {
                     return Err(AmbiguousChange);
                 }
-                let (stored_path, current) = locate(stored, &leaf.change.path, leaf.is_new, names);
+                let (stored_path, current) = locate(stored, &leaf.change.path, leaf.is_new, names, index);
                 set(&mut merged, &stored_path, with_unknown_fields(&leaf, current, changed_maps, names)?.as_ref());
             }
             Ok(merged.into())
@@ -227,9 +239,9 @@ pub(super) fn unconditional_leaf_edits(
     names: &Names,
 ) -> Vec<LeafEdit> {
     let removed = leaf_edits(before, wanted).into_iter().filter(|leaf| leaf.change.value.is_none());
-    let all = leaf_edits(&Map::new(), whole_document);
+    let (all, index) = (leaf_edits(&Map::new(), whole_document), &KeyIndex::new());
     let existing = |leaf: LeafEdit| {
-        let items_before = list_at(before, &leaf.change.path, names).unwrap_or_default().to_vec();
+        let items_before = list_at(before, &leaf.change.path, names, index).unwrap_or_default().to_vec();
         LeafEdit { is_new: false, items_before, ..leaf }
     };
     removed.chain(all).map(existing).collect()
@@ -260,12 +272,19 @@ fn add_leaf_edits(parent_path: &mut Vec<String>, before: Option<&Map>, wanted: &
 
 /// Where a value of the program is or belongs in a stored document, and what is there. A new entry is put in the map
 /// that the program means, in the program's spelling.
-fn locate<'a>(stored: &'a Map, path: &[String], is_new: bool, names: &Names) -> (Vec<String>, Option<&'a Value>) {
-    if !is_new && let Some((stored_path, value)) = find(stored, path, names) {
+fn locate<'a>(
+    stored: &'a Map,
+    path: &[String],
+    is_new: bool,
+    names: &Names,
+    index: &KeyIndex<'a>,
+) -> (Vec<String>, Option<&'a Value>) {
+    if !is_new && let Some((stored_path, value)) = find_with(stored, path, names, index) {
         return (stored_path, Some(value));
     }
     let path_in_stored_parent = (1..path.len()).rev().find_map(|length| {
-        let (stored_path, _) = find(stored, &path[..length], names).filter(|(_, value)| value.as_map().is_some())?;
+        let (stored_path, _) =
+            find_with(stored, &path[..length], names, index).filter(|(_, value)| value.as_map().is_some())?;
         Some([&stored_path[..], &path[length..]].concat())
     });
     let stored_path = path_in_stored_parent.unwrap_or_else(|| path.to_vec());
@@ -275,14 +294,24 @@ fn locate<'a>(stored: &'a Map, path: &[String], is_new: bool, names: &Names) -> 
 
 /// Finds a value in any spelling that `names` allows, wherever the path is divided into keys. An exact match wins.
 pub(super) fn find<'a>(map: &'a Map, path: &[String], names: &Names) -> Option<(Vec<String>, &'a Value)> {
+    find_with(map, path, names, &KeyIndex::new())
+}
+
+/// As [`find`], for one of many searches.
+pub(super) fn find_with<'a>(
+    map: &'a Map,
+    path: &[String],
+    names: &Names,
+    index: &KeyIndex<'a>,
+) -> Option<(Vec<String>, &'a Value)> {
     if let Some(value) = value_at(map, path) {
         return Some((path.to_vec(), value));
     }
-    Path::of(path).find(map, names)
+    Path::of(path).find_with(map, names, index)
 }
 
-fn list_at<'a>(map: &'a Map, path: &[String], names: &Names) -> Option<&'a [Value]> {
-    find(map, path, names)?.1.as_list()
+fn list_at<'a>(map: &'a Map, path: &[String], names: &Names, index: &KeyIndex<'a>) -> Option<&'a [Value]> {
+    find_with(map, path, names, index)?.1.as_list()
 }
 
 /// The leaves of `wanted`, without those that only repeat `upper`, the layers above the stored document.

@@ -19,6 +19,18 @@ pub fn normalize_name(name: &str) -> String {
     Matching::Loose.letters(name).collect()
 }
 
+/// Whether `joined` is `name` without its `_` and `-`, none of which touches a digit: `node1` may not mean `node-1`.
+pub(crate) fn is_joined_form_of(joined: &str, name: &str) -> bool {
+    let touches_digit = |pair: &[u8]| matches!(pair, [b'_' | b'-', b'0'..=b'9'] | [b'0'..=b'9', b'_' | b'-']);
+    Matching::Case.letters(joined).eq(Matching::Loose.letters(name)) && !name.as_bytes().windows(2).any(touches_digit)
+}
+
+#[cfg(test)]
+thread_local! {
+    /// How many names this thread has compared or normalized. Tests of complexity count this instead of time.
+    pub(super) static NAMES_READ: std::cell::Cell<usize> = const { std::cell::Cell::new(0) };
+}
+
 /// Which names are the same.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Matching {
@@ -36,6 +48,8 @@ pub(crate) enum Matching {
 
 impl Matching {
     fn letters(self, name: &str) -> impl Iterator<Item = char> {
+        #[cfg(test)]
+        NAMES_READ.set(NAMES_READ.get() + 1);
         name.chars().filter(move |c| self == Self::Case || !matches!(c, '_' | '-')).map(lower_char)
     }
 

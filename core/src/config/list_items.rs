@@ -6,9 +6,9 @@
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::change::difference;
 use super::json;
 use super::letter_case::normalize_name;
+use super::report::digest;
 use super::value::{Map, Value};
 
 /// The fields that identify an item, if no two items have the same value there. The first such field is used.
@@ -16,6 +16,9 @@ const KEY_FIELDS: [&str; 2] = [".id", ".name"];
 
 /// How many pairs of items are compared to find similar ones.
 const MAX_PAIRS: usize = 250_000;
+
+/// A longer path inside an item is replaced by its digest, because all values below it repeat it.
+const MAX_PATH_BYTES: usize = 128;
 
 /// Which item of a changed list was which item before.
 pub(super) struct Origins {
@@ -126,7 +129,15 @@ fn differs_in_one_leaf(old: &Map, new: &Map) -> bool {
     fn is_leaf(value: &Value) -> bool {
         value.as_map().is_none_or(|map| map.len() <= 1 && map.values().all(is_leaf))
     }
-    matches!(&difference(old, new)[..], [only] if only.value.as_ref().is_none_or(is_leaf))
+    let keys = new.keys().chain(old.keys().filter(|key| !new.contains_key(*key)));
+    let mut changes = keys.map(|key| (old.get(key), new.get(key))).filter(|(old, new)| old != new);
+    match changes.next().filter(|_| changes.next().is_none()) {
+        Some((Some(Value::Map(old)), Some(Value::Map(new)))) if !old.is_empty() && !new.is_empty() => {
+            differs_in_one_leaf(old, new)
+        }
+        Some((_, new)) => new.is_none_or(is_leaf),
+        None => false,
+    }
 }
 
 /// A path and a value as JSON.
@@ -155,15 +166,22 @@ pub(super) fn nodes(item: &Value) -> Vec<(String, &Value)> {
     let (mut found, mut next) = (vec![(String::new(), item)], 0);
     while let Some((path, value)) = found.get(next).cloned() {
         match value {
-            Value::Map(map) => {
-                found.extend(map.iter().map(|(key, value)| (format!("{path}.{}", normalize_name(key)), value)))
-            }
+            Value::Map(map) => found.extend(map.iter().map(|(key, value)| (path_below(&path, key), value))),
             Value::List(items) => found.extend(items.iter().map(|item| (format!("{path}[]"), item))),
             _ => {}
         }
         next += 1;
     }
     found
+}
+
+/// The path that [`nodes`] gives to an entry of the map at `path`.
+pub(super) fn path_below(path: &str, key: &str) -> String {
+    let path = format!("{path}.{}", normalize_name(key));
+    if path.len() <= MAX_PATH_BYTES {
+        return path;
+    }
+    format!("{}#{}", if path.contains("[]") { "[]" } else { "" }, digest(path.as_bytes()))
 }
 
 /// The scalars of an item that are not inside a list.

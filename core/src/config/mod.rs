@@ -77,6 +77,7 @@ pub mod engine {
         SavedDefaults, Setup, Shape, Snapshot, Step, Watch,
     };
     pub use super::patch::Patch;
+    pub use super::path::key_in_path;
     pub use super::raw_value::{RawMap, RawValue, Variant};
     pub use super::report::{Outcome, Renewals, Report, ReportState, Reporter, Rollout, Target};
     pub use super::source::PendingLoad;

@@ -3,10 +3,14 @@
 //! Dots separate names. An item of a list is `servers.0` or `servers[0]`. A name with a dot is `kubernetes\.io/os`, or
 //! `"kubernetes.io/os"` as a JSON string, which may contain anything.
 
+mod key_index;
+mod list;
 mod search;
 
 use std::fmt;
 
+pub(crate) use self::key_index::KeyIndex;
+pub(crate) use self::list::PathList;
 pub(crate) use self::search::{Node, value_at};
 use super::letter_case::Matching;
 
@@ -51,6 +55,11 @@ impl Path {
         let mut own = own.split('.');
         outer.split('.').all(|name| own.next().is_some_and(|own| Matching::Loose.same(own, name)))
     }
+}
+
+/// A key as it is written in a path.
+pub fn key_in_path(key: &str) -> String {
+    Path::of([key]).to_string()
 }
 
 /// A name, the indexes after it (the last one first), and the text after the next dot.

@@ -14,7 +14,7 @@ use super::change::Change;
 use super::json;
 use super::letter_case::{Matching, normalize_name, resolve_key};
 use super::list_items::guess_origins;
-use super::path::{Node, Path, index};
+use super::path::{Node, PathList, index};
 use super::value::{Map, Value};
 
 pub(crate) type Entries = BTreeMap<String, RawValue>;
@@ -196,19 +196,22 @@ impl RawValue {
 
     /// The paths of the numbers and booleans that JSON writes in another way than they were written, such as `01234`,
     /// `1.10` and `NO`. A program that expects a string there would read another one from the JSON. `path` is that of
-    /// this value.
+    /// this value. The list ends after 1 MiB.
     pub fn changed_by_json(&self, path: &str) -> Vec<String> {
-        let below = |key: &str, value: &Self| {
-            let dot = if path.is_empty() { "" } else { "." };
-            value.changed_by_json(&format!("{path}{dot}{}", Path::of([key])))
-        };
+        let mut paths = PathList::at(path);
+        self.add_changed_by_json(&mut paths);
+        paths.into_paths()
+    }
+
+    fn add_changed_by_json(&self, paths: &mut PathList) {
+        let mut below = |key: &str, value: &Self| paths.below(key, |paths| value.add_changed_by_json(paths));
         match self {
             Self::Scalar { value, text: Some(text) } if !value.is_null() && *text != json::write_value(value) => {
-                vec![path.to_owned()]
+                paths.add_current();
             }
-            Self::List(items) => items.iter().enumerate().flat_map(|(at, item)| below(&at.to_string(), item)).collect(),
-            Self::Map(map) => map.entries.iter().flat_map(|(key, value)| below(key, value)).collect(),
-            Self::Scalar { .. } | Self::EnvVariable { .. } => Vec::new(),
+            Self::List(items) => items.iter().enumerate().for_each(|(at, item)| below(&at.to_string(), item)),
+            Self::Map(map) => map.entries.iter().for_each(|(key, value)| below(key, value)),
+            Self::Scalar { .. } | Self::EnvVariable { .. } => {}
         }
     }
 

@@ -6,8 +6,8 @@
 use std::collections::BTreeSet;
 
 use crate::config::json;
-use crate::config::letter_case::{normalize_name, resolve_key};
-use crate::config::list_items::{Origins, nodes, scalars};
+use crate::config::letter_case::resolve_key;
+use crate::config::list_items::{Origins, nodes, path_below, scalars};
 use crate::config::raw_value::default_for_any_item;
 use crate::config::value::Value;
 
@@ -113,7 +113,7 @@ pub(super) fn hide_unknown_fields(before: &mut [Value], defaults: &[Value], item
     fn hide(value: &mut Value, default: &Value, path: &str, known: &BTreeSet<String>) {
         match (value, default) {
             (Value::Map(map), Value::Map(defaults)) if !defaults.is_empty() => map.retain(|key, value| {
-                let path = format!("{path}.{}", normalize_name(key));
+                let path = path_below(path, key);
                 if let Some((_, default)) = resolve_key(key, defaults) {
                     hide(value, default, &path, known);
                 }

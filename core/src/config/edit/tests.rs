@@ -2,6 +2,7 @@ use proptest::prelude::*;
 
 use super::*;
 use crate::config::change::tests::apply;
+use crate::config::letter_case::NAMES_READ;
 use crate::config::yaml;
 
 fn map(text: &str) -> Map {
@@ -265,5 +266,21 @@ proptest! {
     #[test]
     fn an_edit_can_be_applied_again(known in any_leaves(), wanted in any_leaves()) {
         prop_assert_eq!(edited(&edit(&known, &wanted, &known), &wanted).unwrap(), wanted);
+    }
+}
+
+#[test]
+fn the_work_of_a_write_is_linear_in_its_values() {
+    let names_read = |count: usize, stored_name: &str| {
+        let values = |name: &str, value: i64| (0..count).map(|n| (format!("{name}{n}"), value.into())).collect::<Map>();
+        let (before, stored) = (values("key_", 1), values(stored_name, 1));
+        let (names, from_other_layers) = (Names::new(before.clone(), None), values("overlay", 1));
+        let edit = Edit { names, from_other_layers, ..edit(&before, &values("key_", 2), &stored) };
+        NAMES_READ.set(0);
+        assert_eq!(edit.changes(Some(&stored)).unwrap().len(), count);
+        NAMES_READ.get()
+    };
+    for stored_name in ["key_", "Key", "other"] {
+        assert!(names_read(500, stored_name) <= 11 * names_read(50, stored_name), "{stored_name}");
     }
 }

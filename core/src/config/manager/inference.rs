@@ -10,8 +10,8 @@ use super::shared_state::{ActiveConfig, WRITE};
 use super::upper_values::FormerValues;
 use crate::config::change::{Change, difference};
 use crate::config::document::Document;
-use crate::config::edit::{Edit, find, leaf_edits, unconditional_leaf_edits, without_upper_layer_values};
-use crate::config::path::{Path, value_at};
+use crate::config::edit::{Edit, find_with, leaf_edits, unconditional_leaf_edits, without_upper_layer_values};
+use crate::config::path::{KeyIndex, Path, value_at};
 use crate::config::raw_value::{RawMap, RawValue};
 use crate::config::value::{Map, Value};
 use crate::error::{Error, Result};
@@ -50,7 +50,10 @@ pub(super) fn infer_edit<V>(
     let secrets_check = former_values.check_secrets(settings, &snapshot.document, &changes, &upper, &stored);
     let is_empty = |value: &Value| *value == Value::Null || value.as_map().is_some_and(Map::is_empty);
     let removes = |change: &Change| change.value.as_ref().is_none_or(is_empty);
-    for Change { path, .. } in changes.iter().filter(|it| removes(it) && find(&upper, &it.path, names).is_some()) {
+    let index = &KeyIndex::new();
+    for Change { path, .. } in
+        changes.iter().filter(|it| removes(it) && find_with(&upper, &it.path, names, index).is_some())
+    {
         tracing::warn!(
             name = settings.name,
             path = Path::of(path).to_string(),
@@ -66,7 +69,7 @@ pub(super) fn infer_edit<V>(
         unconditional_leaf_edits(&snapshot.document, wanted, &whole_document, names)
     };
     if let Some(leaf) =
-        changed.iter().find(|leaf| leaf.replaces_other_spelling(&snapshot.document, wanted, &stored, names))
+        changed.iter().find(|leaf| leaf.replaces_other_spelling(&snapshot.document, wanted, &stored, names, index))
     {
         secrets_check?;
         let why = format!("{:?} is stored already, and was read in another spelling", Path::of(&leaf.change.path));
@@ -74,7 +77,7 @@ pub(super) fn infer_edit<V>(
     }
     if settings.strict {
         changed.retain(|leaf| leaf.removed_path().is_none_or(|path| has_field(settings.defaults.nested(), path)));
-        changed.iter_mut().for_each(|leaf| leaf.hide_unknown_fields(settings.defaults.nested()));
+        changed.iter_mut().for_each(|leaf| leaf.hide_unknown_fields(settings.defaults.nested(), index));
     }
     let from_other_layers = settings.values_of_other_layers(&snapshot.merged, snapshot.base.as_deref());
     let edit = Edit {

@@ -5,7 +5,7 @@ use serde::Deserialize;
 use super::merge::with_key_spelling_of;
 use crate::config::de::Node;
 use crate::config::declared_names::Names;
-use crate::config::path::Path;
+use crate::config::path::{Path, PathList};
 use crate::config::raw_value::{RawMap, RawValue, default_for_any_item};
 use crate::config::value::{Map, Value};
 
@@ -113,29 +113,27 @@ pub(super) fn has_field(defaults: &Map, path: &[String]) -> bool {
 
 /// The paths of the values for which `fields` has no field. Null values are skipped.
 pub(super) fn paths_without_field(values: &RawMap, fields: &Map) -> Vec<String> {
-    let mut paths = Vec::new();
+    let mut paths = PathList::default();
+    add_paths_without_field(values, fields, &mut paths);
+    paths.into_paths()
+}
+
+fn add_paths_without_field(values: &RawMap, fields: &Map, paths: &mut PathList) {
     for (key, value) in values.entries.iter().filter(|(_, value)| !fields.is_empty() && value.kind() != "null") {
-        let (field, key) = (fields.get(key), Path::of([key]));
-        match (value, field) {
-            (_, None) => paths.push(key.to_string()),
-            (RawValue::Map(below), Some(Value::Map(fields))) => {
-                paths.extend(paths_without_field(below, fields).into_iter().map(|path| format!("{key}.{path}")));
-            }
+        paths.below(key, |paths| match (value, fields.get(key)) {
+            (_, None) => paths.add_current(),
+            (RawValue::Map(below), Some(Value::Map(fields))) => add_paths_without_field(below, fields, paths),
             (RawValue::List(items), Some(Value::List(item_fields))) if items.len() == item_fields.len() => {
                 for (index, pair) in items.iter().zip(item_fields).enumerate() {
                     if let (RawValue::Map(item), Value::Map(fields)) = pair {
-                        let unknown = paths_without_field(
-                            &with_key_spelling_of(item, &fields.into(), &Names::all_fields()),
-                            fields,
-                        );
-                        paths.extend(unknown.into_iter().map(|path| format!("{key}.{index}.{path}")));
+                        let item = with_key_spelling_of(item, &fields.into(), &Names::all_fields());
+                        paths.below(&index.to_string(), |paths| add_paths_without_field(&item, fields, paths));
                     }
                 }
             }
             _ => {}
-        }
+        });
     }
-    paths
 }
 
 #[cfg(test)]

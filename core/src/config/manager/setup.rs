@@ -14,11 +14,11 @@ use super::variables::ReadVariables;
 use crate::config::change::Change;
 use crate::config::declared_names::{Names, TypeRule};
 use crate::config::document::Document;
-use crate::config::edit::{find, without_defaults};
+use crate::config::edit::{find_with, without_defaults};
 use crate::config::file::FileSource;
 use crate::config::flatten::check_depth;
 use crate::config::letter_case::normalize_name;
-use crate::config::path::value_at;
+use crate::config::path::{KeyIndex, value_at};
 use crate::config::raw_value::{RawMap, Variant};
 use crate::config::source::{Source, name_or_default};
 use crate::config::value::{Map, Value};
@@ -258,12 +258,14 @@ impl Class {
 
 /// The values of `map` for which `other` has none.
 pub(super) fn not_in(map: &Map, other: &Map, names: &Names) -> Map {
-    let missing = |(key, value): (&String, &Value)| match (value, find(other, std::slice::from_ref(key), names)) {
-        (_, None) => Some((key.clone(), value.clone())),
-        (Value::Map(map), Some((_, Value::Map(other)))) => Some(not_in(map, other, &names.below(&[key])))
-            .filter(|rest| !rest.is_empty())
-            .map(|rest| (key.clone(), rest.into())),
-        _ => None,
-    };
+    let index = &KeyIndex::new();
+    let missing =
+        |(key, value): (&String, &Value)| match (value, find_with(other, std::slice::from_ref(key), names, index)) {
+            (_, None) => Some((key.clone(), value.clone())),
+            (Value::Map(map), Some((_, Value::Map(other)))) => Some(not_in(map, other, &names.below(&[key])))
+                .filter(|rest| !rest.is_empty())
+                .map(|rest| (key.clone(), rest.into())),
+            _ => None,
+        };
     map.iter().filter_map(missing).collect()
 }

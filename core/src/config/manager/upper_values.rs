@@ -4,6 +4,7 @@
 //! `upper` is the merged layers that override the base, such as the environment and overlays (read-only sources).
 
 use std::collections::{BTreeSet, VecDeque};
+use std::rc::Rc;
 
 use super::setup::Settings;
 use crate::config::change::{Change, set};
@@ -84,8 +85,8 @@ impl FormerValues {
         stored: &Map,
     ) -> Result<()> {
         let former = self.0.iter().flat_map(|former| scalars(&former.path, &former.value));
-        let mut secrets: Vec<_> = former.chain(all_scalars(&[], upper)).collect();
-        secrets.extend(all_scalars(&[], &settings.unsaved_defaults()));
+        let mut secrets: Vec<_> = former.chain(all_scalars(upper)).collect();
+        secrets.extend(all_scalars(&settings.unsaved_defaults()));
         // Deserializing into the program's type may have rewritten the secrets, as a URL type does.
         secrets.extend(leaves_also_in(current, upper).into_iter().flat_map(|(path, value)| scalars(&path, value)));
         let is_declared = |scalar: &Scalar| settings.secret_keys.contains(&normalize_name(&scalar.key));
@@ -93,7 +94,7 @@ impl FormerValues {
         if secrets.is_empty() {
             return Ok(());
         }
-        let stored: BTreeSet<_> = all_scalars(&[], stored).into_iter().map(|stored| stored.text).collect();
+        let stored: BTreeSet<_> = all_scalars(stored).into_iter().map(|stored| stored.text).collect();
         secrets.retain(|secret| !stored.contains(&secret.text));
         for Change { path, value } in changes {
             let mut written = value.as_ref().map(|value| scalars(path, value)).unwrap_or_default();
@@ -101,11 +102,11 @@ impl FormerValues {
             written.retain(|scalar| !scalar.is_number || is_declared(scalar));
             if let Some(Scalar { key, .. }) = written.iter().find(|it| secrets.iter().any(|secret| it.repeats(secret)))
             {
-                let shown = |key: &'_ String| if contains_password(key) { "***".to_owned() } else { key.clone() };
+                let shown = |key: &str| if contains_password(key) { "***".to_owned() } else { key.to_owned() };
                 let why = format!(
                     "{:?} would store a secret (key {}) from an override, a flag, the environment, an overlay or a \
                     secret default, which is never stored: give it another value, or load and save the source itself",
-                    Path::of(path.iter().map(shown)),
+                    Path::of(path.iter().map(|key| shown(key))),
                     shown(key)
                 );
                 return Err(Error::invalid(WRITE_OP, "document", why));
@@ -115,15 +116,26 @@ impl FormerValues {
     }
 }
 
-/// A number or a string that is not empty, with its key and that of its map.
+/// A number or a string that is not empty, with its key and that of its map. These are shared: a long name may
+/// have many values below it.
 struct Scalar {
-    parent: String,
-    key: String,
+    parent: Rc<str>,
+    key: Rc<str>,
     text: String,
     is_number: bool,
 }
 
 impl Scalar {
+    /// None unless the key contains a password.
+    fn of_key(key: &str) -> Option<Self> {
+        contains_password(key).then(|| Self {
+            parent: "".into(),
+            key: key.into(),
+            text: key.to_owned(),
+            is_number: false,
+        })
+    }
+
     fn is_secret(&self) -> bool {
         !self.is_number
             && (is_secret_name(&self.key) || is_name_of_secrets(&self.parent) || contains_password(&self.text))
@@ -153,25 +165,34 @@ fn leaves_also_in<'a>(map: &'a Map, other: &Map) -> Vec<(Vec<String>, &'a Value)
     leaves(map).into_iter().filter(|(path, _)| paths.contains(&normalize_name(&path.join(".")))).collect()
 }
 
-fn all_scalars(path: &[String], map: &Map) -> Vec<Scalar> {
-    leaves(map).into_iter().flat_map(|(below, value)| scalars(&[path, &below].concat(), value)).collect()
+fn all_scalars(map: &Map) -> Vec<Scalar> {
+    let mut found = Vec::new();
+    add_entries(&Rc::from(""), map, &mut found);
+    found
 }
 
 /// The numbers and strings at any depth of the value at `path`, and the keys that contain a password.
 fn scalars(path: &[String], value: &Value) -> Vec<Scalar> {
-    let keys = path.iter().filter(|key| contains_password(key));
-    let keys = keys.map(|key| Scalar { parent: String::new(), key: key.clone(), text: key.clone(), is_number: false });
-    keys.chain(scalars_of_value(path, value)).collect()
+    let mut found = path.iter().filter_map(|key| Scalar::of_key(key)).collect();
+    let key = |up: usize| Rc::from(path.iter().nth_back(up).map_or("", String::as_str));
+    add_scalars(&key(1), &key(0), value, &mut found);
+    found
 }
 
-fn scalars_of_value(path: &[String], value: &Value) -> Vec<Scalar> {
-    let key = |up: usize| path.iter().nth_back(up).cloned().unwrap_or_default();
-    let scalar = |text, is_number| vec![Scalar { parent: key(1), key: key(0), text, is_number }];
+fn add_entries(parent: &Rc<str>, map: &Map, found: &mut Vec<Scalar>) {
+    for (key, value) in map {
+        found.extend(Scalar::of_key(key));
+        add_scalars(parent, &Rc::from(key.as_str()), value, found);
+    }
+}
+
+fn add_scalars(parent: &Rc<str>, key: &Rc<str>, value: &Value, found: &mut Vec<Scalar>) {
+    let scalar = |text, is_number| Scalar { parent: Rc::clone(parent), key: Rc::clone(key), text, is_number };
     match value {
-        Value::Map(map) => all_scalars(path, map),
-        Value::List(items) => items.iter().flat_map(|item| scalars(path, item)).collect(),
-        Value::Text(string) if !string.is_empty() => scalar(string.clone(), false),
-        _ if value.as_f64().is_some() => scalar(json::write_value(value), true),
-        _ => Vec::new(),
+        Value::Map(map) => add_entries(key, map, found),
+        Value::List(items) => items.iter().for_each(|item| add_scalars(parent, key, item, found)),
+        Value::Text(string) if !string.is_empty() => found.push(scalar(string.clone(), false)),
+        _ if value.as_f64().is_some() => found.push(scalar(json::write_value(value), true)),
+        _ => {}
     }
 }

@@ -6,6 +6,7 @@
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
+use super::key_index::KeyIndex;
 use super::{Path, index};
 use crate::config::letter_case::{Matching, NameRule};
 use crate::config::value::{Map, Value};
@@ -72,7 +73,17 @@ impl Path {
         root: &'a BTreeMap<String, N>,
         matching: impl NameRule,
     ) -> Option<(Vec<String>, &'a N)> {
-        let (keys, value, rest) = self.follow(root, matching);
+        self.find_with(root, matching, &KeyIndex::new())
+    }
+
+    /// As [`Path::find`], for one of many searches.
+    pub(crate) fn find_with<'a, N: Node>(
+        &self,
+        root: &'a BTreeMap<String, N>,
+        matching: impl NameRule,
+        key_index: &KeyIndex<'a, N>,
+    ) -> Option<(Vec<String>, &'a N)> {
+        let (keys, value, rest) = self.follow_with(root, matching, key_index);
         Some((keys, value.filter(|_| rest.0.is_empty())?))
     }
 
@@ -82,6 +93,15 @@ impl Path {
         root: &'a BTreeMap<String, N>,
         matching: impl NameRule,
     ) -> (Vec<String>, Option<&'a N>, Self) {
+        self.follow_with(root, matching, &KeyIndex::new())
+    }
+
+    fn follow_with<'a, N: Node>(
+        &self,
+        root: &'a BTreeMap<String, N>,
+        matching: impl NameRule,
+        key_index: &KeyIndex<'a, N>,
+    ) -> (Vec<String>, Option<&'a N>, Self) {
         let (mut words, mut above) = (Vec::new(), Vec::new());
         for (at, step) in self.0.iter().enumerate() {
             for (n, text) in step.name.split('.').enumerate() {
@@ -90,7 +110,7 @@ impl Path {
                 above.push(text);
             }
         }
-        let Some((mut keys, value, left)) = follow_map(root, &words) else {
+        let Some((mut keys, value, left)) = follow_map(root, &words, key_index) else {
             return (Vec::new(), None, self.clone());
         };
         keys.reverse();
@@ -99,7 +119,11 @@ impl Path {
     }
 }
 
-fn follow_map<'a, N: Node>(map: &'a BTreeMap<String, N>, words: &[Word<'_>]) -> Option<Trail<'a, N>> {
+fn follow_map<'a, N: Node>(
+    map: &'a BTreeMap<String, N>,
+    words: &[Word<'_>],
+    key_index: &KeyIndex<'a, N>,
+) -> Option<Trail<'a, N>> {
     let names = || words.iter().take_while(|word| !word.is_index);
     let (mut exact, mut joined) = (Vec::new(), String::new());
     for (count, name) in (1..).zip(names()) {
@@ -111,7 +135,8 @@ fn follow_map<'a, N: Node>(map: &'a BTreeMap<String, N>, words: &[Word<'_>]) -> 
         }
     }
     exact.sort_by_key(|(_, count)| (!is_between_steps(&words[*count..]), Reverse(*count)));
-    let similar = map.iter().filter(|(key, _)| {
+    let candidates = std::iter::once_with(|| key_index.candidates(map, names().map(|name| name.text)));
+    let similar = candidates.flatten().filter(|(key, _)| {
         let mut names = names();
         let is_same = key.split('.').all(|part| names.next().is_some_and(|name| name.matching.same(part, name.text)));
         is_same && exact.iter().all(|((other, _), _)| other != key)
@@ -119,7 +144,7 @@ fn follow_map<'a, N: Node>(map: &'a BTreeMap<String, N>, words: &[Word<'_>]) -> 
     let similar = similar.map(|entry| (entry, entry.0.split('.').count()));
     let mut best: Option<Trail<'a, N>> = None;
     for ((key, value), count) in exact.iter().copied().chain(similar) {
-        match follow_value(key, value, &words[count..]) {
+        match follow_value(key, value, &words[count..], key_index) {
             Some(trail @ (.., 0)) => return Some(trail),
             Some(trail) if best.as_ref().is_none_or(|best| trail.2 < best.2) => best = Some(trail),
             _ => {}
@@ -128,10 +153,15 @@ fn follow_map<'a, N: Node>(map: &'a BTreeMap<String, N>, words: &[Word<'_>]) -> 
     best
 }
 
-fn follow_value<'a, N: Node>(key: &str, value: &'a N, words: &[Word<'_>]) -> Option<Trail<'a, N>> {
+fn follow_value<'a, N: Node>(
+    key: &str,
+    value: &'a N,
+    words: &[Word<'_>],
+    key_index: &KeyIndex<'a, N>,
+) -> Option<Trail<'a, N>> {
     let below = words.split_first().and_then(|(word, rest)| match value.entries() {
-        Some(entries) => follow_map(entries, words),
-        None => follow_value(word.text, value.items()?.get(index(word.text)?)?, rest),
+        Some(entries) => follow_map(entries, words, key_index),
+        None => follow_value(word.text, value.items()?.get(index(word.text)?)?, rest, key_index),
     });
     let mut trail = below.or_else(|| is_between_steps(words).then(|| (Vec::new(), value, words.len())))?;
     trail.0.push(key.to_owned());
