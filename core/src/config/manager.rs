@@ -40,6 +40,7 @@ mod reading;
 mod reporting;
 mod setup;
 mod shared_state;
+mod similar_names;
 mod source_state;
 mod sources_watch;
 mod steps;
@@ -93,6 +94,9 @@ pub use self::typed_changes::ManagerChanges;
 /// Names of fields match without regard to case, `_` and `-`. The other keys of a map are data, and differ if their `_`
 /// and `-` do. In between are the keys in the default of a map, those of environment variables, and those that serde does
 /// not describe (around `flatten` and tagged enums): `a_b` matches `a-b` and `ab` there, but `a-bc` does not match `ab-c`.
+/// If the defaults are an empty map of any values, `maxconns` overrides the one name of the lower layers that has its
+/// letters, such as `max_conns`, unless a `_` or `-` there touches a digit. That does not apply to the paths of writes.
+/// A warning names two entries from different layers that differ in `_` and `-`, but not in their letters and numbers.
 ///
 /// Two layers may use different aliases of a field, but one
 /// layer cannot have both. So change a value that is stored under an alias with [`set`](Self::set) and that alias.

@@ -31,6 +31,13 @@ pub(crate) fn has_variables(test: &str, variables: &[(&str, &str)]) -> bool {
     run_in_prepared_process(test, &Directory::empty(), Command::new(this_program()).envs(variables.iter().copied()))
 }
 
+/// As [`has_variables`], for a process that aborts if it allocates more than this. So would an etcd that it starts.
+pub(crate) fn has_memory_cap(test: &str, megabytes: usize, variables: &[(&str, &str)]) -> bool {
+    let mut command = Command::new("sh");
+    command.args(["-c", &format!("ulimit -d {} && exec \"$0\" \"$@\"", megabytes << 10)]).arg(this_program());
+    run_in_prepared_process(test, &Directory::empty(), command.envs(variables.iter().copied()))
+}
+
 fn this_program() -> std::path::PathBuf {
     env::current_exe().expect("this program")
 }

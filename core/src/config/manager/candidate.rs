@@ -14,7 +14,7 @@ use super::merge::with_key_spelling_of;
 use super::reading::Reading;
 use super::shared_state::{ActiveConfig, READ, SharedState, WRITE};
 use super::source_state::SourceState;
-use super::{environment, flags};
+use super::{environment, flags, similar_names};
 use crate::config::document::Document;
 use crate::config::lookup::value_at;
 use crate::config::patch::Patch;
@@ -267,6 +267,9 @@ fn warn_of_mistakes<V: Clone>(shared: &SharedState<V>, accepted: &ActiveConfig<V
     let settings = shared.settings();
     let mut warnings = settings.mismatches(&accepted.merged).tolerated;
     warnings.extend(accepted.reading.iter().flat_map(|reading| reading.warnings.clone()));
+    let base = accepted.base.clone().unwrap_or_default();
+    let stack = || shared.layers().stack(settings.defaults.raw(), &base, &settings.overrides.raw());
+    warnings.extend(similar_names::warnings(&accepted.merged, stack));
     if !settings.overrides.nested().is_empty() {
         let (fields, effect) = match settings.is_typed {
             true => {

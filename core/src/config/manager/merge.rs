@@ -8,7 +8,7 @@ use crate::config::raw_value::{RawMap, RawValue};
 use crate::config::value::Value;
 
 /// With how many keys a key is compared that has the same letters. A document may have any number of them.
-const MAX_SPELLINGS: usize = 16;
+pub(super) const MAX_SPELLINGS: usize = 16;
 
 /// Merges the layers, the lowest first.
 ///
@@ -98,7 +98,10 @@ impl<'a> Level<'a> {
         if self.known.entries.contains_key(key) {
             return Some(key);
         }
-        let similar = || self.first_match(key, self.spellings.get(&normalize_name(key))?.iter().copied());
+        let similar = || match self.spellings.get(&normalize_name(key))?.as_slice() {
+            [only] if self.names.is_joined_start_of(key, only) => Some(*only),
+            spellings => self.first_match(key, spellings.iter().copied()),
+        };
         let found = self.in_lower_case.get(&lower(key)).copied().or_else(similar);
         found.filter(|name| !self.document.entries.contains_key(*name))
     }
@@ -142,8 +145,9 @@ impl<'a> Level<'a> {
     /// Whether `known` has keys that start with `key` and a dot, such as `example.com`. etcd returns these as nested
     /// maps.
     fn has_dotted_keys_under(&self, key: &str) -> bool {
-        let similar = dotted_under(&self.spellings, normalize_name(key)).flatten().copied();
-        self.first_match(key, dotted_under(&self.in_lower_case, lower(key)).copied().chain(similar)).is_some()
+        let similar = || dotted_under(&self.spellings, normalize_name(key)).flatten().copied();
+        self.first_match(key, dotted_under(&self.in_lower_case, lower(key)).copied().chain(similar())).is_some()
+            || similar().next().is_some_and(|known| self.names.is_joined_start_of(key, known))
     }
 }
 
