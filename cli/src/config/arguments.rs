@@ -119,6 +119,9 @@ pub(super) enum Command {
         wait: WaitFlags,
     },
     /// Show what `import` or `rollback` would change; exit code 1 if there is a difference
+    ///
+    /// After the difference, one line names each change in a list, as in `# routes[2].public: false -> true`. An item has
+    /// its new index, from 0, unless it is removed.
     #[command(after_help = "Example: gocore-etcd config diff billing billing.yaml")]
     Diff {
         /// The name of the configuration

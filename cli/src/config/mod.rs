@@ -6,6 +6,7 @@ mod file;
 mod history;
 mod instance;
 mod list;
+mod list_changes;
 mod reports;
 mod secrets;
 mod status;
@@ -255,16 +256,14 @@ async fn diff(
     let stored = print_warnings(stored);
     let text = |malformed: &str, document: &Document| format!("{malformed}{}", value::comparable_yaml(document));
     let (old_text, new_text) = (text(&stored_malformed, &stored), text(malformed, new));
-    let (old_shown, new_shown) = match flags.show_secrets {
-        true => (old_text.clone(), new_text.clone()),
-        false => {
-            let ([old_lines, new_lines], [old, new]) =
-                (secrets::masked_lines([&stored_malformed, malformed]), secrets::masked([&stored, new]));
-            (text(&old_lines, &old), text(&new_lines, &new))
-        }
+    let ([old_lines, new_lines], shown) = match flags.show_secrets {
+        true => ([stored_malformed, malformed.to_owned()], [stored.clone(), new.clone()]),
+        false => (secrets::masked_lines([&stored_malformed, malformed]), secrets::masked([&stored, new])),
     };
+    let (old_shown, new_shown) = (text(&old_lines, &shown[0]), text(&new_lines, &shown[1]));
     let diff = similar::TextDiff::from_lines(&old_shown, &new_shown);
     print_text(&diff.unified_diff().header(&format!("{name} in etcd"), label).to_string())?;
+    print_text(&list_changes::describe([&stored, new], shown.each_ref()))?;
     // The lines do not show the YAML tags that the warnings name.
     let has_ignored_parts = !stored.warnings().is_empty() && stored.warnings() != new.warnings();
     if has_ignored_parts && old_text == new_text {

@@ -8,7 +8,6 @@ use gocore_etcd_core::config::Value;
 use gocore_etcd_core::config::engine::{
     RawMap, RawValue, contains_password, contains_pem_key, is_secret_name, may_be_secret,
 };
-use similar::{Algorithm, capture_diff_slices};
 
 use super::value;
 
@@ -93,18 +92,13 @@ impl<'a> ChangedStrings<'a> {
         }
     }
 
-    /// Equal items are paired, also if an insertion has shifted them.
     fn mask_lists(&mut self, place: Place<'_>, lists: Pair<'a, Vec<RawValue>>) {
         let place = Place { is_in_old_list: place.is_in_old_list || lists[0].is_some(), ..place };
         let lists = lists.map(|list| list.map(Vec::as_mut_slice).unwrap_or_default());
-        let texts = lists.each_ref().map(|list| list.iter().map(value::format_inline).collect::<Vec<_>>());
+        let pairs = value::pair_items(lists.each_ref().map(|list| &**list));
         let [mut old, mut new] = lists.map(|list| list.iter_mut());
-        for step in capture_diff_slices(Algorithm::Myers, &texts[0], &texts[1]) {
-            let (mut old, mut new) =
-                (old.by_ref().take(step.old_range().len()), new.by_ref().take(step.new_range().len()));
-            for _ in 0..old.len().max(new.len()) {
-                self.mask(place, [old.next(), new.next()]);
-            }
+        for [in_old, in_new] in pairs {
+            self.mask(place, [in_old.and_then(|_| old.next()), in_new.and_then(|_| new.next())]);
         }
     }
 

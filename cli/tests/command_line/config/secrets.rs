@@ -112,3 +112,29 @@ async fn a_difference_shows_no_unchanged_string_and_no_changed_one_with_the_name
     shell.config(&["set", "app", "api_keys_prod.hush", "1", "-m", "was api_key_prod=hush"], 0).await;
     assert!(!shell.config(&["history", "app"], 0).await.out.contains("hush"));
 }
+
+#[tokio::test]
+async fn a_difference_names_the_place_of_each_change_in_a_list() {
+    let (shell, file) = (Shell::open().await, tempfile::NamedTempFile::new().unwrap());
+    let path = file.path().to_str().unwrap();
+    for (old, new, expected) in [
+        (
+            "[{at: hush1, open: false}, {at: hush2, open: false}]",
+            "[{at: hush1, open: false}, {at: hush2, open: true}]",
+            &["[1].open: false -> true"][..],
+        ),
+        ("[{b: 1}, {b: 1}, {b: 1}, {b: 1}]", "[{b: 1}, {b: 2}, {b: 1}, {b: 1}]", &["[1].b: 1 -> 2"]),
+        ("[{b: 1}, {b: 1}, {b: 2}, {b: 1}]", "[{b: 1}, {b: 2}, {b: 2}, {b: 1}]", &["[1].b: 1 -> 2"]),
+        ("[{at: hush1}, {at: gone}, {at: hush3}]", "[{at: hush1}, {at: hush3}]", &["[1]: removed"]),
+        ("[hush, {b.c: [1, 2]}]", "[0, hush, {b.c: [1, 3]}]", &["[0]: added", r"[2].b\.c[1]: 2 -> 3"]),
+        ("[{tokens: {hush1: 1}}]", "[{tokens: {hush2: 1}}]", &[r#"[0].tokens: "<secret>" -> "<secret, changed>""#]),
+        ("{b: 1, c: [1]}", "{b: 2, c: [1]}", &[]),
+    ] {
+        fs::write(path, format!("a: {old}")).unwrap();
+        shell.config(&["import", "app", path], 0).await;
+        fs::write(path, format!("a: {new}")).unwrap();
+        let out = shell.config(&["diff", "app", path], 1).await.out;
+        let places: Vec<_> = out.lines().filter_map(|line| line.strip_prefix("# a")).collect();
+        assert!(places == expected && !out.contains("hush"), "{new}: {out}");
+    }
+}
