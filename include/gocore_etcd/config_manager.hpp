@@ -6,14 +6,14 @@
 
 #include "config.hpp"
 #include "config_flags.hpp"
+#include "config_manager_callbacks.hpp"
+#include "config_manager_settings.hpp"
+#include "config_manager_validator.hpp"
 #include "config_snapshot.hpp"
 #include "config_source.hpp"
 #include "config_value.hpp"
 
-#include <condition_variable>
-#include <functional>
 #include <memory>
-#include <mutex>
 #include <utility>
 
 #include <unistd.h>
@@ -21,204 +21,7 @@
 #if __cplusplus >= 201703L
 GOCORE_ETCD_BEGIN
 
-/// The settings of a manager. Empty fields select the default.
-struct GOCORE_ETCD_ABI_TAG ConfigManagerSettings {
-    /// The name of the file, which is also the start of the names of environment variables. Default: "config".
-    std::string name = {};
-    /// The directory of the file. Default: the current directory.
-    std::string path = {};
-    /// Where the configuration is stored instead of the file. Only used while the manager is created.
-    const ConfigSource *source = nullptr;
-    /// Sources whose values are merged on top of the base. The last one takes precedence. Only used while the manager
-    /// is created.
-    std::vector<const ConfigSource *> overlays = {};
-    /// The defaults apply to settings that have no other value, and are saved if nothing is stored yet. Only settings
-    /// with a default can be changed by environment variables.
-    std::string defaults = {};
-    /// Values that take precedence over all others, such as those of command-line options.
-    std::string overrides = {};
-    /// Whether to use environment variables, such as BILLING_SERVER_PORT for the setting "server.port" of "billing".
-    bool environment = false;
-    /// Whether the defaults are saved if nothing is stored yet.
-    bool save_defaults = true;
-    /// Returns why a configuration must not be applied, or an empty string to accept it. An exception refuses it too.
-    /// It runs on the thread that reads or writes the configuration, and for the watch on the thread that runs
-    /// handlers, so it may run on several threads at once.
-    std::function<std::string(std::string_view json)> validate = {};
-    /// Whether the defaults act as a schema. Then a value of another type than its default, such as "80a" for 80, is
-    /// refused instead of logged, and write and update keep stored values that the defaults have no field for.
-    bool strict = false;
-    /// Whether the program starts with the configuration that it has accepted last, if the first read refuses the one
-    /// in etcd. That needs a client with a cache_dir. The log, last_error and age say that it is old.
-    bool start_with_last_accepted = false;
-    /// The start of the names of environment variables instead of `name`, for example if Kubernetes has a service with
-    /// the name of the configuration. Empty: the name.
-    std::string environment_prefix = {};
-    /// Whether a watching manager reports in etcd if it has applied or refused each change, or if a handler has thrown.
-    /// `gocore-etcd config status` and `--wait` read that. See gocore_etcd_config_manager_settings.
-    bool report = false;
-    /// As `report`, and the reports also have the text of the validator or the exception, which may contain a secret.
-    bool report_reasons = false;
-};
-
 namespace detail {
-
-/// The settings as a C struct. It borrows the strings, and sets `error` if one of them contains NUL or the source is
-/// empty.
-class GOCORE_ETCD_DETAIL_ABI_TAG CSettings {
-public:
-    CSettings(const ConfigManagerSettings &settings, const std::string &environment_prefix, Error &error)
-        : overlays_(settings.overlays.size())
-    {
-        c_value_.environment_prefix =
-            optional_c_string(environment_prefix, "invalid argument: environment_prefix: must not contain NUL", error);
-        c_value_.name =
-            optional_c_string(settings.name, "invalid argument: settings.name: must not contain NUL", error);
-        c_value_.path =
-            optional_c_string(settings.path, "invalid argument: settings.path: must not contain NUL", error);
-        c_value_.defaults =
-            optional_c_string(settings.defaults, "invalid argument: settings.defaults: must not contain NUL", error);
-        c_value_.overrides =
-            optional_c_string(settings.overrides, "invalid argument: settings.overrides: must not contain NUL", error);
-        if (settings.source != nullptr) {
-            c_value_.source = settings.source->get();
-            // In C, a source that is NULL selects the file.
-            if (c_value_.source == nullptr)
-                error =
-                    Error(GOCORE_ETCD_STATUS_INVALID_ARGUMENT, "invalid argument: settings.source: must not be empty");
-        }
-        for (const ConfigSource *overlay : settings.overlays)
-            overlays_.add(overlay == nullptr ? nullptr : overlay->get());
-        c_value_.overlays = overlays_.data();
-        c_value_.overlays_len = overlays_.size();
-        c_value_.environment = settings.environment ? 1 : 0;
-        c_value_.save_defaults = settings.save_defaults ? 0 : -1;
-        c_value_.strict = settings.strict ? 1 : 0;
-        c_value_.start_with_last_accepted = settings.start_with_last_accepted ? 1 : 0;
-        c_value_.report = settings.report ? 1 : 0;
-        c_value_.report_reasons = settings.report_reasons ? 1 : 0;
-    }
-    CSettings(const CSettings &) = delete;
-    CSettings &operator=(const CSettings &) = delete;
-    const gocore_etcd_config_manager_settings *get() const noexcept { return &c_value_; }
-
-private:
-    CArray<const gocore_etcd_config_source *> overlays_;
-    gocore_etcd_config_manager_settings c_value_ = GOCORE_ETCD_CONFIG_MANAGER_SETTINGS_INIT;
-};
-
-/// The program's function that changes a configuration. If it fails, it sets no new document in `draft`, so that the
-/// update stores nothing.
-template <typename Change> struct UpdateCallback {
-    Change change;
-    /// Why the function has failed. Converts to false if it has not.
-    Error failure = {};
-
-    /// An empty string changes nothing.
-    void operator()(const char *json, gocore_etcd_config_draft *draft) noexcept
-    {
-        failure = catch_as_error(GOCORE_ETCD_STATUS_INVALID_ARGUMENT, "config.update: invalid argument: change", [&] {
-            const std::string changed = change(view(json));
-            Error error;
-            if (!changed.empty() && c_json(changed, error) != nullptr)
-                gocore_etcd_config_draft_set(draft, changed.c_str());
-            return error;
-        });
-    }
-};
-
-/// The two callbacks of update_async: the change, and the handler of the result.
-template <typename Change, typename Handler> struct AsyncUpdate {
-    UpdateCallback<Change> updater;
-    Handler handler;
-    /// After a timeout the function may still run, so its failure is only read after a success.
-    void operator()(const Error &result) { handler(result ? result : updater.failure); }
-};
-
-/// Runs a change handler. An exception is logged, and becomes an error of the manager.
-template <typename Call> void run_change_handler(Call &&call) noexcept
-{
-    const Error failure = catch_as_error(GOCORE_ETCD_STATUS_INTERNAL, "a handler", [&] { return call(), Error(); });
-    if (!failure)
-        return;
-    if (!gocore_etcd_log_write(GOCORE_ETCD_LOG_ERROR, failure.what()))
-        std::fprintf(stderr, "gocore_etcd: %s\n", failure.what());
-    gocore_etcd_config_manager_fail_current_change(failure.what());
-}
-
-using Validate = std::function<std::string(std::string_view json)>;
-
-/// Runs a validator. If it throws, the configuration is refused, and the exception's message is the reason.
-inline bool run_validator(const Validate &validate, const char *json, char *why, size_t why_len) noexcept
-{
-    bool accepted = false;
-    const auto write_reason = [&](const char *reason) { std::snprintf(why, why_len, "%s", reason); };
-    const auto run = [&] {
-        const std::string reason = validate(view(json));
-        accepted = reason.empty();
-        write_reason(reason.c_str());
-    };
-#if GOCORE_ETCD_HAS_EXCEPTIONS
-    try {
-        run();
-    } catch (const std::exception &error) {
-        write_reason(error.what());
-    } catch (...) {
-        write_reason("the validator threw something that is not a std::exception");
-    }
-#else
-    run();
-#endif
-    return accepted;
-}
-
-/// The validator of a manager. The C library may use it for calls that are still in flight when the manager is
-/// destroyed, so the manager closes it.
-class Validator {
-public:
-    explicit Validator(const Validate &validate) : validate_(std::make_shared<const Validate>(validate)) {}
-
-    /// Refuses every configuration after `close`.
-    bool accepts(const char *json, char *why, size_t why_len) noexcept
-    {
-        std::shared_ptr<const Validate> running = current();
-        if (!running) {
-            std::snprintf(why, why_len, "the configuration manager was destroyed");
-            return false;
-        }
-        const bool was_in_validator = std::exchange(is_in_validator, true);
-        const bool accepted = run_validator(*running, json, why, why_len);
-        is_in_validator = was_in_validator;
-        const std::lock_guard<std::mutex> locked(mutex_);
-        running.reset();
-        returned_.notify_all();
-        return accepted;
-    }
-
-    /// Destroys the function. Waits while it runs, except inside a validator, which may be this one.
-    void close() noexcept
-    {
-        std::unique_lock<std::mutex> locked(mutex_);
-        const std::weak_ptr<const Validate> running = validate_;
-        validate_.reset();
-        if (!is_in_validator)
-            returned_.wait(locked, [&] { return running.expired(); });
-    }
-
-private:
-    std::shared_ptr<const Validate> current() noexcept
-    {
-        const std::lock_guard<std::mutex> locked(mutex_);
-        return validate_;
-    }
-
-    /// Whether this thread runs a validator.
-    static inline thread_local bool is_in_validator = false;
-
-    std::mutex mutex_;
-    std::condition_variable returned_;
-    std::shared_ptr<const Validate> validate_;
-};
 
 /// Ends the watch and frees the handle. Waits for a validator that runs for the watch, except inside a handler.
 inline void stop_and_free(gocore_etcd_config_manager *manager) noexcept

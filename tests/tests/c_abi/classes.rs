@@ -44,7 +44,7 @@ fn each_header_compiles_alone_with_and_without_exceptions() {
     });
 }
 
-/// The rule stands above `Handle` in error.hpp.
+/// The rule stands above `Handle` in handle.hpp.
 #[test]
 fn a_program_with_one_lock_compiles_no_containers_that_it_can_do_without() {
     if !has_cplusplus() {

@@ -8,7 +8,9 @@ from .reference import Reference, table
 
 # Patterns for the names of the pages, in the order in which they are shown. The first that matches counts.
 _PAGES = {
-    "Client": "client config configuration *error* *cancel* handles subscription* dispatch* closing* log version",
+    "Client": (
+        "client config configuration *error* duration *cancel* handles subscription* dispatch* closing* log version"
+    ),
     "Keys and watches": "keys* kv* entr* put range* pages presence previous* watch*",
     "Transactions": "*transactions txn* guards",
     "Leases and published keys": "*lease* publish* publication",

@@ -1,0 +1,197 @@
+// Durations and timeouts, to which every std::chrono::duration converts.
+#ifndef GOCORE_ETCD_DURATION_HPP
+#define GOCORE_ETCD_DURATION_HPP
+
+#include "macros.hpp"
+
+#include <chrono>
+#include <type_traits>
+#include <utility>
+
+#if __cplusplus >= 201703L
+GOCORE_ETCD_BEGIN
+
+/// The unit of the times that calls return.
+using Milliseconds = std::chrono::milliseconds;
+/// No timeout.
+inline constexpr Milliseconds wait_forever{GOCORE_ETCD_WAIT_FOREVER};
+
+namespace detail {
+
+/// The longest timeout or interval that C accepts.
+inline constexpr Milliseconds year = std::chrono::hours(24 * 365);
+
+/// Converts to a duration with whole ticks. What does not fit becomes max() or min(), and NaN becomes min(). Only zero
+/// becomes zero, which often means a default: fractions are rounded away from zero. A floating-point duration is
+/// otherwise rounded to the nearest tick, because 0.1 s is a little more than 100 ms.
+template <typename To, typename Rep, typename Period>
+constexpr To to_ticks(std::chrono::duration<Rep, Period> from) noexcept
+{
+    const long double exact = std::chrono::duration<long double, typename To::period>(from).count();
+    if (exact >= static_cast<long double>(To::max().count()))
+        return To::max();
+    if (!(exact > static_cast<long double>(To::min().count())))
+        return To::min();
+    const auto whole = static_cast<typename To::rep>(exact);
+    const long double rest = (exact - static_cast<long double>(whole)) * (exact < 0 ? -1 : 1);
+    const bool rounds_away = std::is_floating_point_v<Rep> && whole != 0 ? rest >= 0.5L : rest > 0;
+    return !rounds_away ? To(whole) : exact < 0 ? To(whole) - To(1) : To(whole) + To(1);
+}
+
+/// A timeout or an interval of the settings, for C. Anything longer than `limit`, such as max(), is that limit.
+constexpr int64_t capped(Milliseconds given, Milliseconds limit = year) noexcept
+{
+    return (given > limit ? limit : given).count();
+}
+
+template <typename Rep, typename Period> std::chrono::duration<Rep, Period> base_of(std::chrono::duration<Rep, Period>);
+template <typename T, typename = void> inline constexpr bool is_duration = false;
+template <typename T> inline constexpr bool is_duration<T, std::void_t<decltype(base_of(std::declval<T>()))>> = true;
+
+template <typename Time> struct DerivedFrom : Time {};
+/// Enables a constructor of `Self` for a class that is no duration but converts to `Time`. It would be ambiguous with
+/// the class's own conversion to any type, or to a reference to `Self`. A volatile reference binds to no temporary.
+template <typename T, typename Time, typename Self>
+using IfConverts = std::enable_if_t<!is_duration<T> && std::is_convertible_v<T, Time> &&
+                                        !std::is_convertible_v<T, DerivedFrom<Time>> &&
+                                        !std::is_convertible_v<T, const volatile Self &>,
+                                    int>;
+/// An implicit conversion. A cast could also take the argument for a number of ticks.
+template <typename Time> constexpr Time converted(Time time) noexcept { return time; }
+
+} // namespace detail
+
+/// Milliseconds that every std::chrono::duration converts to. A fraction of a millisecond is rounded, but never to
+/// zero. What does not fit is the longest duration. std::format and fmt format it as std::chrono::milliseconds. Before
+/// fmt 10, include fmt first, unless the build defines FMT_HEADER_ONLY, FMT_SHARED or SPDLOG_FMT_EXTERNAL.
+template <typename Count> class BasicDuration : public std::chrono::duration<Count, std::milli> {
+    using Base = std::chrono::duration<Count, std::milli>;
+
+public:
+    constexpr BasicDuration() noexcept : Base(0) {}
+    constexpr explicit BasicDuration(Count milliseconds) noexcept : Base(milliseconds) {}
+    template <typename Integer, std::enable_if_t<std::is_integral_v<Integer>, int> = 0>
+    constexpr explicit BasicDuration(Integer milliseconds) noexcept : Base(milliseconds)
+    {
+    }
+    template <typename Rep, typename Period>
+    constexpr BasicDuration(std::chrono::duration<Rep, Period> given) noexcept : Base(detail::to_ticks<Base>(given))
+    {
+    }
+    /// Also accepts what converts to milliseconds, such as a std::atomic of them.
+    template <typename T, detail::IfConverts<T, Base, BasicDuration> = 0>
+    constexpr BasicDuration(T &&given) : Base(detail::converted<Base>(std::forward<T>(given)))
+    {
+    }
+
+private:
+    // For fmt 10 and later.
+    friend constexpr Base format_as(BasicDuration duration) noexcept { return duration; }
+};
+
+/// A TTL, an interval, or a timeout in the settings. Zero selects the default. An interval or a timeout that is too
+/// long, such as max(), is the longest possible. Such a TTL or period of a job is refused.
+using Duration = BasicDuration<Milliseconds::rep>;
+
+/// How long a call may take: any std::chrono::duration, or a point in time. A duration of zero is the call's default.
+/// -1 ms (`wait_forever`) and max() are no timeout; any other duration of more than a year is refused. Computed
+/// timeouts are best passed as a point in time. If that has passed, the call is a single try, as with any other negative
+/// duration, and with NaN. A single try only waits for etcd, within the client's request timeout, and not for other
+/// owners of a lock or leadership. A call that can do nothing but wait then only checks the current state.
+class Timeout : public Milliseconds {
+public:
+    constexpr Timeout() noexcept : Milliseconds(0) {}
+    template <typename Rep, typename Period>
+    constexpr Timeout(std::chrono::duration<Rep, Period> limit) noexcept : Milliseconds(encode(limit))
+    {
+    }
+    template <typename SinceEpoch>
+    constexpr Timeout(std::chrono::time_point<std::chrono::steady_clock, SinceEpoch> until) noexcept
+        : Milliseconds(epoch + detail::to_ticks<std::chrono::nanoseconds>(until.time_since_epoch()).count() / 1000)
+    {
+    }
+    /// Also accepts what converts to a point in time, such as a std::atomic of one.
+    template <typename T, detail::IfConverts<const T &, std::chrono::steady_clock::time_point, Timeout> = 0>
+    constexpr Timeout(const T &until) : Timeout(detail::converted<std::chrono::steady_clock::time_point>(until))
+    {
+    }
+
+    /// Whether no time is left, so that the call is a single try.
+    bool is_single_try() const noexcept { return time_left() < wait_forever; }
+    /// The timeout for C functions that send a request.
+    int64_t for_request() const noexcept
+    {
+        const Milliseconds timeout = time_left();
+        return timeout < wait_forever ? 0 : timeout.count();
+    }
+    /// The timeout for C functions that wait for something else.
+    int64_t for_wait() const noexcept
+    {
+        const Milliseconds timeout = time_left();
+        return timeout < wait_forever ? 1 : timeout.count();
+    }
+
+private:
+    // A point in time is stored in the same number as a duration, as `epoch` plus the clock's microseconds. So the
+    // options of calls have the same size as in version 0.1.0. No duration is stored as a number below `min_duration`.
+    static constexpr int64_t min_duration = Milliseconds::min().count() / 2;
+    static constexpr int64_t epoch = min_duration + min_duration / 2;
+
+    template <typename Rep, typename Period>
+    static constexpr Milliseconds encode(std::chrono::duration<Rep, Period> limit) noexcept
+    {
+        const auto rounded = detail::to_ticks<Milliseconds>(limit);
+        if (rounded > detail::year && limit >= limit.max())
+            return Milliseconds::max();
+        // A time that has just run out must not be rounded to `wait_forever`.
+        if (rounded == wait_forever && detail::to_ticks<std::chrono::nanoseconds>(limit) != wait_forever)
+            return Milliseconds(-2);
+        return rounded.count() < min_duration ? Milliseconds(min_duration) : rounded;
+    }
+
+    Milliseconds time_left() const noexcept
+    {
+        if (count() >= min_duration)
+            return *this == Milliseconds::max() ? wait_forever : Milliseconds(count());
+        const std::chrono::steady_clock::time_point until(std::chrono::microseconds(count() - epoch));
+        // Compared first, because the difference to time_point::min() would overflow.
+        const auto now = std::chrono::steady_clock::now();
+        if (until <= now)
+            return Milliseconds(-2);
+        const auto left = std::chrono::ceil<Milliseconds>(until - now);
+        return left > detail::year ? wait_forever : left;
+    }
+};
+
+GOCORE_ETCD_END
+
+#if defined(__cpp_lib_format) || (__cplusplus >= 202002L && defined(_LIBCPP_VERSION) && _LIBCPP_VERSION >= 170000)
+#include <format>
+template <typename Count, typename Char>
+struct std::formatter<gocore::etcd::BasicDuration<Count>, Char>
+    : std::formatter<std::chrono::duration<Count, std::milli>, Char> {
+    // The inherited function of libc++ deduces the type of its argument, and refuses a derived class.
+    template <typename Context>
+    typename Context::iterator format(std::chrono::duration<Count, std::milli> duration, Context &context) const
+    {
+        return std::formatter<decltype(duration), Char>::format(duration, context);
+    }
+};
+#endif
+
+// Before version 10, fmt needs a specialization, and so its header. That is included only if the build says that it
+// uses fmt, and not the copy that comes with spdlog.
+#if !defined(FMT_VERSION) && __has_include(<fmt/core.h>) && !__has_include(<fmt/base.h>) &&                            \
+    (defined(SPDLOG_FMT_EXTERNAL) ||                                                                                   \
+     ((defined(FMT_HEADER_ONLY) || defined(FMT_SHARED)) && !__has_include(<spdlog/fmt/bundled/core.h>)))
+#include <fmt/core.h>
+#endif
+#if defined(FMT_VERSION) && FMT_VERSION < 100000
+template <typename Count, typename Char>
+struct fmt::formatter<gocore::etcd::BasicDuration<Count>, Char>
+    : fmt::formatter<std::chrono::duration<Count, std::milli>, Char> {};
+#endif
+
+#endif
+
+#endif // GOCORE_ETCD_DURATION_HPP
