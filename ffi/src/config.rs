@@ -2,6 +2,7 @@
 
 pub mod custom_source;
 pub mod history;
+mod json;
 pub mod manager;
 pub mod source;
 pub mod version;

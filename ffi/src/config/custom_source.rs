@@ -42,7 +42,8 @@ use crate::common::executor::CallbackExecutor;
 use crate::common::out::Out;
 use crate::common::subscription::gocore_etcd_user_free;
 use crate::config::manager::gocore_etcd_config_draft;
-use crate::config::source::{CustomCallbacks, Location, gocore_etcd_config_source};
+use crate::config::source::gocore_etcd_config_source;
+use crate::config::source::shared::{CustomCallbacks, Location};
 
 /// Loads the document: passes it to gocore_etcd_config_draft_set and returns GOCORE_ETCD_STATUS_OK. If it passes none,
 /// nothing is stored. `draft` is borrowed for the call.

@@ -19,7 +19,8 @@ use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
 use crate::common::out::{Out, OutValue};
 use crate::common::subscription::{gocore_etcd_done_callback, gocore_etcd_user_free};
 use crate::config::source::callbacks::{gocore_etcd_config_load_callback, gocore_etcd_config_save_callback};
-use crate::config::source::{SaveOptions, gocore_etcd_config_save_options, gocore_etcd_config_source};
+use crate::config::source::save_request::SaveOptions;
+use crate::config::source::{gocore_etcd_config_save_options, gocore_etcd_config_source};
 use crate::config::version::gocore_etcd_config_history;
 
 /// In place of a version: the document before the last change, also if that change was not recorded.
@@ -133,7 +134,7 @@ pub extern "C" fn gocore_etcd_config_source_load_version(
         let call = Call::new(op, source, timeout_ms, |source| async move {
             source.load_version(requested_version(version)).await
         })?;
-        out.give_string(crate::config::source::json(&call.wait(op, false)?));
+        out.give_string(crate::config::json::json(&call.wait(op, false)?));
         Ok(OK)
     })
 }

@@ -46,7 +46,9 @@ use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
 use crate::common::executor::CallbackExecutor;
 use crate::common::out::{self, Out};
 use crate::common::subscription::gocore_etcd_user_free;
-use crate::config::source::{document, free_and_wait, gocore_etcd_config_source, json};
+use crate::config::json::{document, json};
+use crate::config::source::gocore_etcd_config_source;
+use crate::config::source::shared::free_and_wait;
 
 /// A configuration as C receives it.
 pub(crate) type Json = Arc<CStr>;

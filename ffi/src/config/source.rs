@@ -10,26 +10,26 @@
 
 pub mod callbacks;
 pub mod change;
+pub(crate) mod save_request;
+pub(crate) mod shared;
 
 use std::ffi::{CString, c_char};
 use std::sync::Arc;
 
-use gocore_etcd_core::bridge::{ForkGuarded, Runtime, Timeout, invalid, new_error, unparsable_argument};
+use gocore_etcd_core::bridge::{ForkGuarded, Runtime, invalid};
 use gocore_etcd_core::config::HistoryOptions;
-use gocore_etcd_core::config::engine::CustomSource;
-use gocore_etcd_core::{ConfigSourceOptions, Document, ErrorKind, EtcdSource, FileSource, Result, Source};
+use gocore_etcd_core::{ConfigSourceOptions, FileSource, Result};
 
 use crate::client::gocore_etcd_client;
-use crate::common::args::{
-    Handle, VersionedStruct, flag, handle, must_be_zero, optional_handle, optional_string, parse_timeout, string,
-    versioned_struct,
-};
+use crate::common::args::{Handle, VersionedStruct, flag, handle, must_be_zero, string, versioned_struct};
 use crate::common::background::Background;
-use crate::common::entry_point::{OK, ffi_call, ffi_call_without_status, mark_timed_out_write};
+use crate::common::entry_point::{OK, ffi_call, mark_timed_out_write};
 use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
 use crate::common::executor::CallbackExecutor;
-use crate::common::executor::subscriber::Subscriber;
-use crate::common::out::{self, Out, OutValue};
+use crate::common::out::{Out, OutValue};
+use crate::config::json::{document, json};
+use crate::config::source::save_request::SaveRequest;
+use crate::config::source::shared::{Location, SourceShared, free_and_wait};
 
 /// Options for opening a configuration in etcd.
 #[derive(Clone, Copy)]
@@ -94,168 +94,6 @@ impl Handle for gocore_etcd_config_source {
     type Shared = SourceShared;
     fn shared(&self) -> &ForkGuarded<Arc<SourceShared>> {
         &self.0
-    }
-}
-
-pub(crate) struct SourceShared {
-    pub(crate) location: Location,
-    pub(crate) background: Arc<Background>,
-}
-
-pub(crate) enum Location {
-    Etcd(EtcdSource),
-    File(FileSource),
-    Custom(CustomSource, CustomCallbacks),
-}
-
-/// The subscription that runs the callbacks of a custom source. It ends with the [`SourceShared`], which is shared by
-/// all that may use the source: its handle, its managers, its watches and its calls in flight.
-pub(crate) struct CustomCallbacks(pub(crate) Arc<Subscriber>);
-
-impl Drop for CustomCallbacks {
-    fn drop(&mut self) {
-        self.0.cancel();
-    }
-}
-
-/// Frees a handle, whose content `free_last` gets unless a call still uses it.
-/// Then waits for the callbacks of those of its custom sources that nothing else uses.
-pub(crate) fn free_and_wait<T: Handle>(
-    handle: *mut T,
-    sources: impl FnOnce(Arc<T::Shared>) -> Vec<Arc<SourceShared>>,
-    free_last: fn(T::Shared),
-) {
-    let op = "config.free";
-    let callbacks_of = |source: Arc<SourceShared>| match &source.location {
-        Location::Custom(_, callbacks) => Some(callbacks.0.clone()),
-        _ => None,
-    };
-    let callbacks: Result<Vec<_>> = ffi_call_without_status(op, || {
-        let shared = optional_handle(op, handle);
-        out::free(handle);
-        let Some(shared) = shared? else { return Ok(Vec::new()) };
-        let callbacks = sources(shared.clone()).into_iter().filter_map(callbacks_of).collect();
-        Arc::into_inner(shared).into_iter().for_each(free_last);
-        Ok(callbacks)
-    });
-    // A forked child has no callbacks, and inside a callback this does not wait.
-    for unused in callbacks.iter().flatten().filter(|callbacks| callbacks.cancelled().is_cancelled()) {
-        drop(ffi_call_without_status(op, || unused.cancel_wait(op, Timeout::Never)));
-    }
-}
-
-impl SourceShared {
-    /// The `Background` of the source's client. None if the source is not in etcd.
-    pub(crate) fn client_background(&self) -> Option<&Arc<Background>> {
-        matches!(self.location, Location::Etcd(_)).then_some(&self.background)
-    }
-
-    /// What a manager or a watch keeps, so that the callbacks of a custom source continue.
-    pub(crate) fn if_custom(self: Arc<Self>) -> Option<Arc<Self>> {
-        matches!(self.location, Location::Custom(..)).then_some(self)
-    }
-
-    pub(crate) fn source(&self) -> Box<dyn Source> {
-        match &self.location {
-            Location::Etcd(source) => Box::new(source.clone()),
-            Location::File(source) => Box::new(source.clone()),
-            Location::Custom(source, _) => Box::new(source.clone()),
-        }
-    }
-
-    /// Loads the document, blocking the calling thread.
-    fn load(&self, op: &'static str, timeout_ms: i64) -> Result<Document> {
-        let (source, timeout) = self.with_timeout(parse_timeout(op, timeout_ms)?);
-        self.background.wait(op, timeout, async move { source.load().await })
-    }
-
-    /// The source in etcd for one call, which enforces the timeout itself.
-    pub(crate) fn etcd_source(&self, op: &'static str, timeout: Timeout) -> Result<EtcdSource> {
-        match (&self.location, timeout.for_request()) {
-            (Location::Etcd(source), Some(timeout)) => Ok(source.clone().with_timeout(timeout)),
-            (Location::Etcd(source), None) => Ok(source.clone()),
-            (Location::File(_), _) => Err(new_error(ErrorKind::Unsupported, op, "a file has no history")),
-            (Location::Custom(..), _) => Err(new_error(ErrorKind::Unsupported, op, "a custom source has no history")),
-        }
-    }
-
-    /// The source for one call, and the timeout for waiting. A source in etcd enforces the timeout itself, so that its
-    /// error can report whether a write may have been applied.
-    pub(crate) fn with_timeout(&self, timeout: Timeout) -> (Box<dyn Source>, Timeout) {
-        match (&self.location, timeout.for_request()) {
-            (Location::Etcd(source), Some(timeout)) => (Box::new(source.clone().with_timeout(timeout)), Timeout::Never),
-            (Location::Etcd(_), None) => (self.source(), Timeout::Never),
-            (Location::File(_) | Location::Custom(..), _) => (self.source(), timeout),
-        }
-    }
-}
-
-/// Parses a document that C passes as a JSON string.
-pub(crate) fn document(op: &'static str, argument: &str, json: *const c_char) -> Result<Document> {
-    Document::from_json(string(op, argument, json)?).map_err(|error| unparsable_argument(op, argument, &error))
-}
-
-/// A document as a string for C. Cannot fail: JSON writes NUL as \u0000.
-pub(crate) fn json(document: &Document) -> CString {
-    CString::new(document.to_json()).unwrap_or_default()
-}
-
-/// The options of a save or a rollback.
-#[derive(Default)]
-pub(crate) struct SaveOptions {
-    /// The revision that the stored document must have. 0 means that nothing may be stored; None saves unconditionally.
-    pub(crate) if_revision: Option<i64>,
-    pub(crate) message: String,
-}
-
-impl SaveOptions {
-    pub(crate) fn read(op: &'static str, options: *const gocore_etcd_config_save_options) -> Result<Self> {
-        let Some(options) = versioned_struct(op, "options", options)? else { return Ok(Self::default()) };
-        let if_revision = match options.if_revision {
-            0 => None,
-            -1 => Some(0),
-            revision if revision > 0 => Some(revision),
-            revision => return Err(invalid(op, "options.if_revision", format!("{revision} is not a revision"))),
-        };
-        let message = optional_string(op, "options.message", options.message)?.unwrap_or_default().to_owned();
-        Ok(Self { if_revision, message })
-    }
-}
-
-/// Where a document is saved, and on which condition.
-pub(crate) struct SaveRequest {
-    source: Box<dyn Source>,
-    if_revision: Option<i64>,
-}
-
-impl SaveRequest {
-    /// Reads the options of a save. Also returns the timeout for waiting for its result.
-    pub(crate) fn new(
-        op: &'static str,
-        source: &SourceShared,
-        options: *const gocore_etcd_config_save_options,
-        timeout_ms: i64,
-    ) -> Result<(Self, Timeout)> {
-        let (SaveOptions { if_revision, message }, timeout) =
-            (SaveOptions::read(op, options)?, parse_timeout(op, timeout_ms)?);
-        let (source, timeout): (Box<dyn Source>, _) = match message.is_empty() {
-            true => source.with_timeout(timeout),
-            false => (Box::new(source.etcd_source(op, timeout)?.with_message(&message)), Timeout::Never),
-        };
-        Ok((Self { source, if_revision }, timeout))
-    }
-
-    /// The source's name, to use as the key of an error that has none.
-    pub(crate) fn key(&self) -> String {
-        self.source.name().to_owned()
-    }
-
-    /// Saves `document` and returns the new revision.
-    pub(crate) async fn run(self, document: Document) -> Result<i64> {
-        match self.if_revision {
-            None => self.source.save(&document).await,
-            Some(revision) => self.source.save_if(&document, revision).await,
-        }
     }
 }
 

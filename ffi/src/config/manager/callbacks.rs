@@ -20,11 +20,11 @@ use crate::common::callback::user_data::UserData;
 use crate::common::entry_point::ffi_call_without_status;
 use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
 use crate::common::subscription::{gocore_etcd_done_callback, gocore_etcd_subscription, gocore_etcd_user_free};
+use crate::config::json::document;
 use crate::config::manager::{
     CompletionCallback, ManagerInner, ManagerShared, UpdateCallback, gocore_etcd_config_manager,
     gocore_etcd_config_update_callback,
 };
-use crate::config::source::document;
 
 /// Receives the previous and the new configuration, as a JSON string. Both are borrowed for the call.
 pub type gocore_etcd_config_manager_change_callback =

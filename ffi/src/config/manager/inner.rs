@@ -23,7 +23,8 @@ use crate::common::callback::stream::subscribe;
 use crate::common::callback::user_data::UserData;
 use crate::common::entry_point::mark_timed_out_write;
 use crate::common::executor::subscriber::Subscriber;
-use crate::config::source::{SourceShared, json};
+use crate::config::json::json;
+use crate::config::source::shared::SourceShared;
 
 /// How many errors are kept for a slow error callback. The log has all of them.
 const MAX_ERRORS: usize = 64;

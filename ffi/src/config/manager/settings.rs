@@ -10,7 +10,8 @@ use gocore_etcd_core::{Document, Result, Source};
 
 use super::gocore_etcd_config_manager_settings;
 use crate::common::args::{array, flag, handle, must_be_zero, optional_handle, optional_string, versioned_struct};
-use crate::config::source::{SourceShared, document};
+use crate::config::json::document;
+use crate::config::source::shared::SourceShared;
 
 /// The settings for the core, and the sources.
 pub(super) fn read(

@@ -21,8 +21,8 @@ use crate::common::args::{Handle, read_handle_or, read_with_signals_blocked_or, 
 use crate::common::entry_point::{OK, ffi_call_without_signal_mask};
 use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
 use crate::common::out::{self, Out, OutValue};
+use crate::config::json::document;
 use crate::config::manager::gocore_etcd_config_manager;
-use crate::config::source::document;
 
 const OP: &str = "config.get";
 

@@ -15,8 +15,10 @@ use crate::common::callback::stream::{ffi_subscribe, subscribe};
 use crate::common::callback::user_data::UserData;
 use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
 use crate::common::subscription::{gocore_etcd_subscription, gocore_etcd_user_free};
+use crate::config::json::{document, json};
 use crate::config::source::change::gocore_etcd_config_change;
-use crate::config::source::{SaveRequest, document, gocore_etcd_config_save_options, gocore_etcd_config_source, json};
+use crate::config::source::save_request::SaveRequest;
+use crate::config::source::{gocore_etcd_config_save_options, gocore_etcd_config_source};
 
 /// Receives the changes of a document, in order: either `change`, and `problem` is NULL, or `problem`, and `change` is
 /// NULL. Both are borrowed for the call; gocore_etcd_config_change_clone and gocore_etcd_error_clone keep them.

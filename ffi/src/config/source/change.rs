@@ -10,7 +10,7 @@ use gocore_etcd_core::ConfigChange;
 
 use crate::common::args::read_handle_or;
 use crate::common::out::{self, OutValue, StringLentToC};
-use crate::config::source::json;
+use crate::config::json::json;
 
 /// One change of a watched document.
 ///

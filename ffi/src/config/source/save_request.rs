@@ -1,0 +1,67 @@
+//! Reads the options of a save, and carries it out.
+
+use gocore_etcd_core::bridge::{Timeout, invalid};
+use gocore_etcd_core::{Document, Result, Source};
+
+use crate::common::args::{optional_string, parse_timeout, versioned_struct};
+use crate::config::source::gocore_etcd_config_save_options;
+use crate::config::source::shared::SourceShared;
+
+/// The options of a save or a rollback.
+#[derive(Default)]
+pub(crate) struct SaveOptions {
+    /// The revision that the stored document must have. 0 means that nothing may be stored; None saves unconditionally.
+    pub(crate) if_revision: Option<i64>,
+    pub(crate) message: String,
+}
+
+impl SaveOptions {
+    pub(crate) fn read(op: &'static str, options: *const gocore_etcd_config_save_options) -> Result<Self> {
+        let Some(options) = versioned_struct(op, "options", options)? else { return Ok(Self::default()) };
+        let if_revision = match options.if_revision {
+            0 => None,
+            -1 => Some(0),
+            revision if revision > 0 => Some(revision),
+            revision => return Err(invalid(op, "options.if_revision", format!("{revision} is not a revision"))),
+        };
+        let message = optional_string(op, "options.message", options.message)?.unwrap_or_default().to_owned();
+        Ok(Self { if_revision, message })
+    }
+}
+
+/// Where a document is saved, and on which condition.
+pub(crate) struct SaveRequest {
+    source: Box<dyn Source>,
+    if_revision: Option<i64>,
+}
+
+impl SaveRequest {
+    /// Reads the options of a save. Also returns the timeout for waiting for its result.
+    pub(crate) fn new(
+        op: &'static str,
+        source: &SourceShared,
+        options: *const gocore_etcd_config_save_options,
+        timeout_ms: i64,
+    ) -> Result<(Self, Timeout)> {
+        let (SaveOptions { if_revision, message }, timeout) =
+            (SaveOptions::read(op, options)?, parse_timeout(op, timeout_ms)?);
+        let (source, timeout): (Box<dyn Source>, _) = match message.is_empty() {
+            true => source.with_timeout(timeout),
+            false => (Box::new(source.etcd_source(op, timeout)?.with_message(&message)), Timeout::Never),
+        };
+        Ok((Self { source, if_revision }, timeout))
+    }
+
+    /// The source's name, to use as the key of an error that has none.
+    pub(crate) fn key(&self) -> String {
+        self.source.name().to_owned()
+    }
+
+    /// Saves `document` and returns the new revision.
+    pub(crate) async fn run(self, document: Document) -> Result<i64> {
+        match self.if_revision {
+            None => self.source.save(&document).await,
+            Some(revision) => self.source.save_if(&document, revision).await,
+        }
+    }
+}
