@@ -1,5 +1,5 @@
 # Makes a release from a tag such as v0.6.0. Started by hand, it is a rehearsal: it builds and checks the same files, and
-# publishes nothing. Each job can be run again. CONTRIBUTING.md lists what to set up, and the steps before tagging.
+# publishes nothing. Each job can be run again. xtask/release/README.md lists what to set up, and the steps.
 name: release
 on:
   workflow_dispatch:

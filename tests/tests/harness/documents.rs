@@ -23,7 +23,8 @@ fn documents() -> Vec<PathBuf> {
         fs::read_dir(root()).expect("the workspace").map(|entry| PathBuf::from(entry.expect("entry").file_name()));
     let top = top
         .filter(|name| name.extension().is_some_and(|extension| extension == "md") && name != Path::new("README.md"));
-    documents::all().into_iter().chain(top).collect()
+    let beside_code = ["tests/simulation", "xtask/bench", "xtask/release"].map(|dir| Path::new(dir).join("README.md"));
+    documents::all().into_iter().chain(top).chain(beside_code).collect()
 }
 
 /// The anchors that GitHub gives to a document's headings. If an anchor exists already, it adds a number: `c`, `c-1`.
