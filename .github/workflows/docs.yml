@@ -25,8 +25,13 @@ jobs:
         with:
           path: target/site
 
-  publish:
+  ci:
     needs: build
+    if: github.ref_type == 'tag'
+    uses: ./.github/workflows/ci.yml
+
+  publish:
+    needs: [build, ci]
     if: github.ref_type == 'tag'
     runs-on: ubuntu-24.04
     permissions:

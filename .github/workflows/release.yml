@@ -10,6 +10,9 @@ permissions:
   contents: read
 
 jobs:
+  ci:
+    uses: ./.github/workflows/ci.yml
+
   linux:
     runs-on: ubuntu-24.04
     steps:
@@ -57,8 +60,8 @@ jobs:
 
   # If macOS has failed, the release lacks only its wheel. Running that job again adds it.
   release:
-    needs: [linux, macos]
-    if: ${{ !cancelled() && needs.linux.result == 'success' }}
+    needs: [ci, linux, macos]
+    if: ${{ !cancelled() && needs.ci.result == 'success' && needs.linux.result == 'success' }}
     runs-on: ubuntu-24.04
     permissions:
       contents: write

@@ -9,6 +9,22 @@ permissions:
   contents: read
 
 jobs:
+  all-tests:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 240
+    steps:
+      - uses: actions/checkout@v6
+        with:
+          # The tests of `compat` break copies of a released commit.
+          fetch-depth: 0
+      - uses: ./.github/actions/setup
+      # For the newest CPython and the free-threaded one.
+      - uses: mamba-org/setup-micromamba@v2
+      - run: sudo apt-get install --yes abigail-tools fish libfmt-dev libgrpc++-dev valgrind zsh
+      # For AddressSanitizer.
+      - run: rustup toolchain install nightly --profile minimal --no-self-update
+      - run: cargo xtask test --all
+
   compat:
     runs-on: ubuntu-24.04
     timeout-minutes: 60
@@ -20,8 +36,6 @@ jobs:
       - uses: ./.github/actions/setup
       - run: sudo apt-get install --yes abigail-tools libgrpc++-dev libfmt-dev
       - run: cargo xtask compat
-      - name: Check that it finds deliberate breaks
-        run: cargo xtask test --all --test compat
 
   advisories-and-licences:
     runs-on: ubuntu-24.04
