@@ -8,11 +8,18 @@ import tempfile
 import tomllib
 from pathlib import Path
 
-from . import c, cli, cpp, python, rust
+from . import c, cli, cpp, python, python_tests, rust
 from .tools import CACHE, WORKSPACE, NotCheckedError
 from .tree import Tree, released
 
-_PARTS = {"python": python.breaks, "c": c.breaks, "cpp": cpp.breaks, "cli": cli.breaks, "rust": rust.breaks}
+_PARTS = {
+    "python": python.breaks,
+    "c": c.breaks,
+    "cpp": cpp.breaks,
+    "cli": cli.breaks,
+    "rust": rust.breaks,
+    "python-tests": python_tests.breaks,
+}
 _SETTINGS_FILE = "xtask/compat/releases.toml"
 _SETTINGS = tomllib.loads((WORKSPACE / _SETTINGS_FILE).read_text())
 
@@ -26,16 +33,21 @@ def _main() -> None:
     options = parser.parse_args()
     if not options.tree.is_dir():
         parser.error(f"{options.tree} is no directory")
+    *_, last = _SETTINGS["releases"]
+    comparisons = [
+        (part, release)
+        for part in options.part or _PARTS
+        for release in options.release or _SETTINGS["releases"]
+        if part != "python-tests" or release == last
+    ]
+    if not comparisons:
+        parser.error(f"python-tests runs only for the last release, {last}")
 
     CACHE.mkdir(parents=True, exist_ok=True)
     with (CACHE / "lock").open("w") as lock, tempfile.TemporaryDirectory(dir=CACHE) as output:
         fcntl.flock(lock, fcntl.LOCK_EX)
         today = Tree(options.tree.resolve(), Path(output))
-        passed = [
-            _compare(part, release, today, list_accepted=options.accepted)
-            for part in options.part or _PARTS
-            for release in options.release or _SETTINGS["releases"]
-        ]
+        passed = [_compare(part, release, today, list_accepted=options.accepted) for part, release in comparisons]
     if not all(passed):
         sys.exit(f"{passed.count(False)} of {len(passed)} comparisons failed. {_SETTINGS_FILE} lists accepted breaks.")
 
