@@ -22,7 +22,8 @@
  *
  * OWNERSHIP
  *   The caller owns every handle that a function returns through an output, and frees it with the function of its type:
- *   gocore_etcd_x by gocore_etcd_x_free, in any order, from any thread, once; NULL is allowed; freeing never waits.
+ *   gocore_etcd_x by gocore_etcd_x_free, in any order, from any thread, once; NULL is allowed. Freeing waits only
+ *   for the running callback of a configuration source of your own: see gocore_etcd_config_source_free.
  *   Handles keep their client alive. A const pointer that a getter returns is borrowed from its handle. Arguments are
  *   read during the call, and copied if they are needed longer.
  *
@@ -31,12 +32,13 @@
  *   before its handle is freed finishes safely; beginning one at the same time as or after the freeing, or freeing
  *   twice, is the caller's error. A function blocks when it takes a timeout and no callback; so does
  *   gocore_etcd_client_connect, whose timeout is in its configuration. Each says so under "Threads". All others never
- *   wait: those that read a handle, those that start something and call back, those named _free and _cancel. A thread
- *   that waits may do the library's work meanwhile, its I/O among it, if its stack has room for that (768 KiB): then a
- *   response wakes no other thread. It does so for about the first 10 ms of a call, with its signals blocked, so that
- *   no code of the application runs there, not even a signal handler. A thread that is cancelled (pthread_cancel,
- *   deferred as it is by default) in a call ends after it; a call must not be left by longjmp. The library raises no
- *   SIGPIPE. A thread or coroutine that calls the library needs a stack of at least 256 KiB.
+ *   wait: those that read a handle, those that start something and call back, those named _cancel, and those named
+ *   _free, apart from the case under OWNERSHIP. A thread that waits may do the library's work meanwhile, its I/O among
+ *   it, if its stack has room for that (768 KiB): then a response wakes no other thread. It does so for about the first
+ *   10 ms of a call, with its signals blocked, so that no code of the application runs there, not even a signal
+ *   handler. A thread that is cancelled (pthread_cancel, deferred as it is by default) in a call ends after it; a call
+ *   must not be left by longjmp. The library raises no SIGPIPE. A thread or coroutine that calls the library needs a
+ *   stack of at least 256 KiB.
  *
  * ERRORS
  *   A function that can fail returns a gocore_etcd_status. Its last parameter `err` may be NULL; otherwise `*err` is

@@ -204,7 +204,7 @@ impl<T: DeserializeOwned + Send + Sync + 'static, State> Manager<T, State> {
     /// A report has no values. It names the paths that a higher layer hides, those for which `T` serializes no field
     /// (with a generic map: the defaults have none), and those that were refused: the paths with which the reason
     /// starts, as in `server.port: must not be 0`, or else all that differ from the active configuration. If the base
-    /// is deleted, the report stays that of the last document.
+    /// is deleted, the manager keeps its values, and the report becomes `refused`.
     ///
     /// [Close](crate::Client::close) the client before the program exits, also at SIGTERM. Otherwise, and if the
     /// manager is dropped by a panic, the program counts as crashed, which fails a change that is being waited for.
@@ -213,7 +213,8 @@ impl<T: DeserializeOwned + Send + Sync + 'static, State> Manager<T, State> {
     /// end. It is written in the background, so it never delays a configuration. The user needs `readwrite` on the prefix
     /// `{prefix}/.gocore-status/{name}/`; without it, one warning is logged. The report is removed when the watch ends
     /// or the client is closed. If etcd has answered its read, `start_watch` waits for up to a second until the first
-    /// report is written. If it fails because of a refusal, that report stays for 15 s.
+    /// report is written. If it fails because of a refusal, that report stays for 15 s. As with a lock, `close` fails if
+    /// it cannot remove the report.
     pub fn report(self, report: bool) -> Self {
         self.set_up(|setup| setup.report = report)
     }
