@@ -6,6 +6,7 @@
 mod asan;
 mod classes;
 mod docs;
+mod documented_watches;
 mod examples;
 mod fixtures;
 mod formats;
