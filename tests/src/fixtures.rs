@@ -107,6 +107,24 @@ pub fn event_time(event: &Event) -> Duration {
     Duration::from_nanos(event.body["at_ns"].as_u64().expect("at_ns"))
 }
 
+/// Runs `future` while the clock of the test's runtime stands still. No timer of a client fires meanwhile, so it cannot
+/// take a busy machine for a silent member. `future` must wait for events only.
+///
+/// # Panics
+/// If `future` has not completed after some minutes of real time, or if the runtime has several threads.
+pub async fn without_timers<T>(future: impl Future<Output = T>) -> T {
+    let (_running, ended) = std::sync::mpsc::channel::<()>();
+    // tokio does not advance a paused clock while a blocking task runs.
+    let watchdog = tokio::task::spawn_blocking(move || ended.recv_timeout(8 * WAIT_TIMEOUT));
+    tokio::time::pause();
+    let output = tokio::select! {
+        output = future => output,
+        _ = watchdog => panic!("it has not completed; does it wait for a timer?"),
+    };
+    tokio::time::resume();
+    output
+}
+
 /// Polls `future` at most `polls` times and for at most `within`. Returns None if it was dropped before it completed.
 pub async fn poll_at_most<F: Future>(future: F, polls: u32, within: Duration) -> Option<F::Output> {
     let mut future = pin!(future);

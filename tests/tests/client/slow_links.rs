@@ -1,9 +1,12 @@
 //! Links that are slow but work, and members that answer but do not. The times are checked in simulated time
 //! (`tests/simulation/src/scenarios/links.rs`).
 
+use std::pin::pin;
 use std::time::Duration;
 
+use futures_util::future::select;
 use gocore_etcd_core::{Client, ClientConfig, KvView, Range};
+use gocore_etcd_tests::fixtures::without_timers;
 use gocore_etcd_tests::{Cluster, ClusterOptions, GrpcProxy, Log, Proxy, Server, ServerOptions, eventually, needs};
 use tokio::time::timeout;
 
@@ -69,6 +72,13 @@ async fn a_snapshot_may_take_longer_than_the_request_timeout() {
     until_it_has(&client.kv().view(Range::prefix("/routes/")).expect("view"), 1).await;
 }
 
+/// Waits for a condition while the runtime's clock stands still.
+async fn until(condition: impl Fn() -> bool) {
+    while !condition() {
+        tokio::task::spawn_blocking(|| std::thread::sleep(Duration::from_millis(5))).await.expect("no panic");
+    }
+}
+
 #[tokio::test]
 async fn snapshots_that_wait_behind_each_other_are_read_once() {
     let server = Server::plain().await;
@@ -76,10 +86,25 @@ async fn snapshots_that_wait_behind_each_other_are_read_once() {
     let link = Proxy::start(server.address());
     let client = client([link.endpoint()]).await;
     link.throttle(200_000);
-    let first = client.kv().view(Range::prefix("/routes/")).expect("view");
-    eventually(LONG_TIMEOUT, "it is arriving", async || (link.traffic().response_bytes > 300_000).then_some(())).await;
-    let second = client.kv().view(Range::prefix("/routes/")).expect("view");
-    tokio::join!(until_it_has(&first, 1), until_it_has(&second, 1));
+    let snapshots = async {
+        let first = client.kv().view(Range::prefix("/routes/")).expect("view");
+        until(|| link.traffic().response_bytes > 300_000).await;
+        let second = client.kv().view(Range::prefix("/routes/")).expect("view");
+        tokio::join!(until_it_has(&first, 1), until_it_has(&second, 1));
+    };
+    // The client's time passes only while bytes arrive, and not while a new connection is probed. A link or an etcd
+    // that stalls on a busy machine would be a reason to read the snapshots again.
+    let clock = async {
+        let mut before = link.traffic();
+        loop {
+            until(|| link.traffic().response_bytes >= before.response_bytes + 20_000).await;
+            let now = link.traffic();
+            until(|| now.accepted == before.accepted || client.status().endpoints[0].state == "healthy").await;
+            before = now;
+            tokio::time::advance(Duration::from_millis(100)).await;
+        }
+    };
+    without_timers(select(pin!(snapshots), pin!(clock))).await;
     assert!(link.traffic().response_bytes < 2_100_000, "{:?}", link.traffic());
 }
 

@@ -4,6 +4,7 @@
 use std::time::Duration;
 
 use gocore_etcd_core::Client;
+use gocore_etcd_tests::fixtures::without_timers;
 use gocore_etcd_tests::{Cluster, eventually, needs};
 use tokio::time::{Instant, sleep_until};
 
@@ -49,15 +50,6 @@ async fn owners_and_waiters_outlive_every_member_and_every_leader_for_longer_tha
     }
 }
 
-/// A client of two members. Its streams are connected to `preferred`.
-async fn client_preferring(cluster: &Cluster, preferred: usize, other: usize) -> Client {
-    cluster.proxy(other).refuse();
-    let ours = client([preferred, other].map(|i| cluster.endpoints()[i].clone())).await;
-    ours.lock("a warm session", TTL).await.expect("lock").unlock().await.expect("unlock");
-    cluster.proxy(other).end_fault();
-    ours
-}
-
 /// Returns when the client's requests alternate between its two members, and the next one does not go to `other`.
 async fn until_just_asked(cluster: &Cluster, ours: &Client, other: usize) {
     let reads = async || cluster.server(other).metrics().await.requests_of("Range");
@@ -66,7 +58,6 @@ async fn until_just_asked(cluster: &Cluster, ours: &Client, other: usize) {
         let before = reads().await;
         ours.kv().get("/whatever").await.expect("get");
         went_to_other.push(reads().await > before);
-        assert!(went_to_other.len() < 1000, "they are not asked in turn: {went_to_other:?}");
     }
 }
 
@@ -77,22 +68,31 @@ async fn a_member_that_lags_behind_is_not_asked_whose_turn_it_is() {
     let cluster = Cluster::start(3).await;
     let (leader, lagging) = (cluster.leader().await, cluster.follower().await);
     let (holder, etcd) = (client([cluster.endpoints()[leader].clone()]).await, cluster.client(leader).await);
-    let held = holder.lock("k", TTL).await.expect("lock");
-    let waiting_client = client_preferring(&cluster, leader, lagging).await;
-    let metrics = async |member| cluster.server(member).metrics().await;
-    // Each client watches the record of its session, and the holder its own key.
-    let watchers_are = async |count| (metrics(leader).await.watchers() == count).then_some(());
-    eventually(WAIT_TIMEOUT, "the earlier watches exist", async || watchers_are(3).await).await;
-    let waiter = Kind::Lock.spawn_acquire(&waiting_client, "k", TTL);
+    let ttl = Duration::from_secs(600);
+    let held = holder.lock("k", ttl).await.expect("lock");
+    // The waiter's streams can only go to the leader.
+    cluster.proxy(lagging).refuse();
+    let waiting_client = client([leader, lagging].map(|member| cluster.endpoints()[member].clone())).await;
+    let waiter = Kind::Lock.spawn_acquire(&waiting_client, "k", ttl);
     Kind::Lock.until_contenders(&etcd, "k", 2).await;
-    eventually(WAIT_TIMEOUT, "it watches its predecessor", async || watchers_are(4).await).await;
-    until_just_asked(&cluster, &waiting_client, leader).await;
-    let before = metrics(lagging).await;
+    let metrics = async |member| cluster.server(member).metrics().await;
+    // Each client watches the record of its session, the holder its own key, and the waiter its predecessor.
+    eventually(WAIT_TIMEOUT, "all watches exist", async || (metrics(leader).await.watchers() == 4).then_some(())).await;
+    cluster.proxy(lagging).end_fault();
+    let are_healthy = async || waiting_client.status().endpoints.iter().all(|it| it.state == "healthy").then_some(());
+    eventually(WAIT_TIMEOUT, "both members are used", are_healthy).await;
 
-    cluster.isolate(lagging);
-    held.unlock().await.expect("unlock");
-    // The lock is kept, because its withdrawal would be a transaction too.
-    let lock = acquisition_result(waiter).await.expect("its turn");
-    assert_eq!(metrics(lagging).await.requests_of("Txn"), before.requests_of("Txn"));
-    assert!(lock.is_held());
+    // A read that takes a second would rightly be sent to the other member too.
+    without_timers(async {
+        until_just_asked(&cluster, &waiting_client, leader).await;
+        let before = metrics(lagging).await;
+
+        cluster.isolate(lagging);
+        held.unlock().await.expect("unlock");
+        // The lock is kept, because its withdrawal would be a transaction too.
+        let lock = acquisition_result(waiter).await.expect("its turn");
+        assert_eq!(metrics(lagging).await.requests_of("Txn"), before.requests_of("Txn"));
+        assert!(lock.is_held());
+    })
+    .await;
 }

@@ -17,7 +17,7 @@ use std::time::Duration;
 use etcd_client::Permission;
 use futures_util::future::join_all;
 use gocore_etcd_core::{Change, Client, ErrorKind, KvWatch, Op, Range, Txn, WatchUpdate};
-use gocore_etcd_tests::fixtures::{client, client_of, client_of_user, poll_repeatedly};
+use gocore_etcd_tests::fixtures::{client, client_of, client_of_user, poll_repeatedly, without_timers};
 use gocore_etcd_tests::{Proxy, Server, eventually};
 use tokio::time::timeout;
 
@@ -232,18 +232,23 @@ async fn a_prefix_of_any_size_is_read_in_pages_at_one_revision() {
 async fn a_thousand_watches_share_few_streams_and_each_gets_its_own_events() {
     let server = Server::plain().await;
     let client = client_of(&server).await;
-    let mut watches = Vec::new();
-    for n in 0..1200 {
-        watches.push(client.kv().watch(format!("/w/{n}")).expect("watch"));
-    }
-    let started = join_all(watches.iter_mut().map(next)).await;
-    assert!(started.iter().all(|update| matches!(update, WatchUpdate::Snapshot { .. })));
-    for n in [0, 599, 1199] {
-        client.kv().put(format!("/w/{n}"), "x").await.expect("put");
-        let WatchUpdate::Changes { changes, .. } = next(&mut watches[n]).await else { panic!("a change") };
-        assert!(matches!(&changes[..], [Change::Put(kv)] if kv.key == format!("/w/{n}").into_bytes()));
-    }
-    assert_eq!(server.metrics().await.requests_of("Watch"), 2, "streams");
+    // A stream that is silent for seconds would be replaced, and counted.
+    let watches = without_timers(async {
+        let mut watches = Vec::new();
+        for n in 0..1200 {
+            watches.push(client.kv().watch(format!("/w/{n}")).expect("watch"));
+        }
+        let started = join_all(watches.iter_mut().map(next)).await;
+        assert!(started.iter().all(|update| matches!(update, WatchUpdate::Snapshot { .. })));
+        for n in [0, 599, 1199] {
+            client.kv().put(format!("/w/{n}"), "x").await.expect("put");
+            let WatchUpdate::Changes { changes, .. } = next(&mut watches[n]).await else { panic!("a change") };
+            assert!(matches!(&changes[..], [Change::Put(kv)] if kv.key == format!("/w/{n}").into_bytes()));
+        }
+        assert_eq!(server.metrics().await.requests_of("Watch"), 2, "streams");
+        watches
+    })
+    .await;
     drop(watches);
     let unwatched = async || (server.metrics().await.watchers() == 0).then_some(());
     eventually(WAIT_TIMEOUT, "dropped watches are cancelled", unwatched).await;
