@@ -3,12 +3,15 @@
 use std::fs;
 use std::path::Path;
 use std::process::Stdio;
+use std::time::Duration;
 
+use gocore_etcd_core::{Client, KvWatch, WatchOptions, WatchUpdate};
 use gocore_etcd_tests::documents::blocks_of;
 use gocore_etcd_tests::fixtures::WAIT_TIMEOUT;
 use gocore_etcd_tests::{Proxy, eventually};
 use tempfile::TempDir;
 use tokio::process::Command;
+use tokio::task::JoinSet;
 
 use super::instances::instance;
 use super::wait::{assert_exit, expire_last_report};
@@ -71,6 +74,22 @@ async fn a_change_reaches_the_other_instances_only_if_the_first_ones_accept_it()
     }
 }
 
+/// Renews a lease for an instance that is cut off, so that it counts as silent and not as crashed, however long a
+/// script takes.
+async fn keep_renewing(client: Client, lease: i64) {
+    loop {
+        // The test may have revoked it.
+        drop(client.leases().renew(lease).await);
+        tokio::time::sleep(Duration::from_secs(1)).await;
+    }
+}
+
+/// Unlike polling, this cannot miss a change that is undone soon.
+async fn until_changed(mut watch: KvWatch) {
+    let changed = async { while !matches!(watch.next().await.unwrap(), WatchUpdate::Changes { .. }) {} };
+    tokio::time::timeout(4 * WAIT_TIMEOUT, changed).await.expect("the save");
+}
+
 #[tokio::test]
 async fn both_recipes_clean_up_after_a_crash_a_timeout_and_a_cancelled_job() {
     async fn scenario(word: &str, name: &str, fault: &str) {
@@ -81,14 +100,17 @@ async fn both_recipes_clean_up_after_a_crash_a_timeout_and_a_cancelled_job() {
         shell.until_reports("billing", 1).await;
         shell.until_reports("billing-canary", 1).await;
         let reports = shell.client.kv().list(shell.reports(name)).await.unwrap();
+        let key = shell.client.key(["config", name, "limit"]);
+        let saves = shell.client.kv().watch_from_now(key, WatchOptions::new()).await.unwrap();
+        let mut renewals = JoinSet::new();
         if fault != "cancelled in the test" {
+            renewals.spawn(keep_renewing(shell.client.clone(), reports.kvs[0].lease));
             proxy.reset_and_refuse_connections();
         }
         let timeout = if fault == "timeout" { "2s" } else { "30s" };
         let (mut sh, folder) = recipe(&shell, word, "limit: 200", "touch testing; exec sleep 1000", timeout);
         let mut job = Job::of(sh.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap());
-        let limit = async || shell.run(&["config", "get", name, "limit"]).await.out;
-        eventually(WAIT_TIMEOUT, "the save", async || (limit().await == "200\n").then_some(())).await;
+        until_changed(saves).await;
         match fault {
             "crash" => expire_last_report(&shell, &reports).await,
             "timeout" => {
@@ -110,7 +132,8 @@ async fn both_recipes_clean_up_after_a_crash_a_timeout_and_a_cancelled_job() {
             proxy.end_fault();
         }
         assert_exit(&mut job, 1, "").await;
-        assert_eq!(limit().await, if name == "billing" { "5\n" } else { "" }, "{word}, {fault}");
+        let limit = shell.run(&["config", "get", name, "limit"]).await.out;
+        assert_eq!(limit, if name == "billing" { "5\n" } else { "" }, "{word}, {fault}");
     }
     let both = async |fault| {
         tokio::join!(scenario("billing.yaml", "billing", fault), scenario("billing-canary", "billing-canary", fault))
