@@ -86,19 +86,37 @@ def test_in_asyncio_a_watch_from_now_is_awaited_or_entered(endpoint, other_clien
     asyncio.run(main())
 
 
-@each_api
-def test_a_service_can_be_watched_without_loss(client):
-    def move_all_to(port):
+def move_instances(client, ports):
+    for port in ports:
         records = ({"id": str(number), "name": "shop", "address": f"h:{port}"} for number in range(100))
         client.kv.txn(then=[Op.put(client.key("services", "shop", each["id"]), json.dumps(each)) for each in records])
 
-    move_all_to(0)
+
+def test_a_service_can_be_watched_without_loss(client):
+    move_instances(client, [0])
     with client.watch_service("shop", lossless=True) as events:
         assert events.next(timeout=WAIT_TIMEOUT).info.address == "h:0"
-        for port in range(1, 61):
-            move_all_to(port)
+        move_instances(client, range(1, 61))
         time.sleep(1)  # then a consumer counts as slow
         for number in range(1, 6100):
             assert events.next(timeout=WAIT_TIMEOUT).info.address == f"h:{number // 100}"
+
+
+# Not with `each_api`, which switches threads for each call. Without the GIL, that takes minutes on a busy machine.
+def test_a_service_can_be_watched_without_loss_with_asyncio(run_with_aio_client, other_client):
+    async def scenario(client):
+        async with client.watch_service("shop", lossless=True) as events:
+            assert (await events.next(timeout=WAIT_TIMEOUT)).info.address == "h:0"
+            await asyncio.to_thread(move_instances, other_client, range(1, 61))
+            await asyncio.sleep(1)  # then a consumer counts as slow
+            for number in range(1, 6100):
+                assert (await events.next(timeout=WAIT_TIMEOUT)).info.address == f"h:{number // 100}"
+
+    move_instances(other_client, [0])
+    run_with_aio_client(scenario)
+
+
+@each_api
+def test_lossless_must_be_a_bool_for_a_service(client):
     with pytest.raises(TypeError, match="lossless must be bool"):
         client.watch_service("shop", lossless="yes")
