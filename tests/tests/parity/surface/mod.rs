@@ -21,7 +21,7 @@ pub(crate) fn read(path: &Path) -> String {
 }
 
 /// The files below a folder that have this extension, in order.
-fn files(folder: &Path, extension: &str) -> Vec<PathBuf> {
+pub(crate) fn files(folder: &Path, extension: &str) -> Vec<PathBuf> {
     let entries = fs::read_dir(folder).unwrap_or_else(|error| panic!("{}: {error}", folder.display()));
     let mut found = Vec::new();
     for path in entries.map(|entry| entry.expect("a file").path()) {
