@@ -15,6 +15,8 @@ use crate::error::Result;
 use crate::sync::locked;
 use crate::time::jittered;
 
+const LOG: &str = "gocore_etcd_core::concurrency_limit";
+
 /// The pause after a failure.
 const MIN_PAUSE: Duration = Duration::from_millis(50);
 const MAX_PAUSE: Duration = Duration::from_secs(2);
@@ -55,7 +57,9 @@ impl ConcurrencyLimit {
         let keeps_failing = pause.is_some_and(|pause| pause >= WARNING_PAUSE);
         let had_warned = self.has_warned.swap(keeps_failing, Ordering::Relaxed);
         if let Some(error) = result.as_ref().err().filter(|_| keeps_failing && !had_warned) {
-            tracing::warn!(%error, "requests in the background keep failing; trying again after growing pauses");
+            tracing::warn!(
+                target: LOG, %error, "requests in the background keep failing; trying again after growing pauses"
+            );
         }
         if let Some(pause) = pause {
             tokio::time::sleep(jittered(pause)).await;

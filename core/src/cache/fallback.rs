@@ -9,6 +9,8 @@ use crate::tasks::PendingRead;
 use crate::time::Deadline;
 use crate::{blocking, error};
 
+const LOG: &str = "gocore_etcd_core::cache::fallback";
+
 /// How long to wait for etcd.
 const FIRST_WAIT: Duration = Duration::from_millis(500);
 /// The wait if another request of this client has already been unanswered for that long. A program that starts several
@@ -105,7 +107,7 @@ impl CacheFallback {
         let read = match read {
             Ok(Ok(read)) => read,
             Ok(Err(failure @ blocking::Failure::NoThread(_))) => {
-                tracing::debug!(%failure, "the last known state cannot be read yet");
+                tracing::debug!(target: LOG, %failure, "the last known state cannot be read yet");
                 return None;
             }
             Ok(Err(failure)) => Err(failure.to_string()),
@@ -117,11 +119,16 @@ impl CacheFallback {
             Ok(None) => None,
             Ok(Some(cached)) => {
                 let age = cached.age;
-                tracing::warn!(%file, ?age, "etcd does not answer: starting with the last known state, which may be old");
+                tracing::warn!(
+                    target: LOG, %file, ?age,
+                    "etcd does not answer: starting with the last known state, which may be old"
+                );
                 Some(cached)
             }
             Err(why) => {
-                tracing::warn!(%file, why, "etcd does not answer, and the last known state cannot be used");
+                tracing::warn!(
+                    target: LOG, %file, why, "etcd does not answer, and the last known state cannot be used"
+                );
                 None
             }
         }

@@ -13,6 +13,8 @@ use crate::sync::locked;
 use crate::tasks::Tasks;
 use crate::time::{Deadline, SuspendAwareInstant};
 
+const LOG: &str = "gocore_etcd_core::cache::writer";
+
 /// How long a change waits for further ones, so that thousands of changes are few writes.
 const DELAY: Duration = Duration::from_secs(1);
 /// When a failed write is tried again, for example because the disk was full.
@@ -218,7 +220,9 @@ impl CacheFileWriter {
         drop(progress);
         if !had_failed {
             let file = self.file.path();
-            tracing::warn!(%error, file = %file.display(), "the last known state cannot be kept for the next start");
+            tracing::warn!(
+                target: LOG, %error, file = %file.display(), "the last known state cannot be kept for the next start"
+            );
         }
     }
 }

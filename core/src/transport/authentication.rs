@@ -25,6 +25,8 @@ use crate::error::{Error, ErrorKind, Result};
 use crate::time::{Deadline, SuspendAwareInstant, jittered, sleep_until};
 use crate::wire::AuthenticateRequest;
 
+const LOG: &str = "gocore_etcd_core::transport::authentication";
+
 const OP: &str = "client.authenticate";
 
 /// A member that lags behind may refuse a new token for a moment. If requests are still refused after this many
@@ -159,7 +161,7 @@ impl Transport {
                 let failures =
                     shared.health().record_failed_login(started.elapsed(), SuspendAwareInstant::now(), fastrand::f64());
                 if failures == FAILURES_BEFORE_WARNING {
-                    tracing::warn!(%error, "logins keep failing; trying again after growing pauses");
+                    tracing::warn!(target: LOG, %error, "logins keep failing; trying again after growing pauses");
                 }
             }
             Err(_) => {}

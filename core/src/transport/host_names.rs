@@ -15,6 +15,8 @@ use super::http2::target::{Location, look_up};
 use crate::client_config::Address;
 use crate::time::{Backoff, SuspendAwareInstant};
 
+const LOG: &str = "gocore_etcd_core::transport::host_names";
+
 /// The pause between two lookups. It grows only while some address works and the result stays the same.
 const MIN_PAUSE: Duration = Duration::from_millis(500);
 const MAX_PAUSE: Duration = Duration::from_secs(30);
@@ -72,7 +74,7 @@ impl Transport {
         let found = match found {
             Ok(found) => found,
             Err(error) => {
-                tracing::debug!(endpoint = %first.address(), %error, "the name cannot be looked up");
+                tracing::debug!(target: LOG, endpoint = %first.address(), %error, "the name cannot be looked up");
                 if !has_address {
                     first.target().set_location(Location::NotFound(error.to_string()));
                 }

@@ -28,6 +28,8 @@ use crate::error::{Error, ErrorKind, Result, printable};
 use crate::time::{Deadline, SuspendAwareInstant, jittered};
 use crate::wire::{Method, Request};
 
+const LOG: &str = "gocore_etcd_core::transport::retry";
+
 /// What retries and errors need to know about a request.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Call<'a> {
@@ -174,7 +176,9 @@ impl Transport {
                             return Outcome::StaleToken(version, status);
                         }
                         RetryDecision::Start | RetryDecision::StartTwo | RetryDecision::Wait | RetryDecision::Pause(_) => {
-                            tracing::debug!(op = call.op, why = error_class::root_message(&status), "retrying");
+                            tracing::debug!(
+                                target: LOG, op = call.op, why = error_class::root_message(&status), "retrying"
+                            );
                             last_failure = Some(status);
                         }
                     }
@@ -240,14 +244,16 @@ impl Transport {
         if call.kind == CallKind::Snapshot && !is_queued {
             attempts.request_check(CheckReason::SilentSnapshot);
             if shared.health().is_probably_lost(request, policy.losses(), now) {
-                tracing::debug!(op = call.op, "a proxy loses requests; sending this one again");
+                tracing::debug!(target: LOG, op = call.op, "a proxy loses requests; sending this one again");
                 return policy.on_attempts_lost(attempts.keep_oldest());
             }
         }
         let should_copy = !is_queued && shared.health().should_copy(request, now, jitter);
         if should_copy && request.attempts > 1 {
             let (op, key) = (call.op, printable(call.key));
-            tracing::warn!(op, key, "etcd answers probes, but no attempt at this request; sending it again");
+            tracing::warn!(
+                target: LOG, op, key, "etcd answers probes, but no attempt at this request; sending it again"
+            );
         }
         policy.on_no_response(if should_copy { attempts.make_room(true) } else { 0 }, should_copy)
     }

@@ -12,6 +12,8 @@ use super::timing::{OVERTAKE_FACTOR, SILENCE_TIMEOUT, UNANSWERED_TOKEN_PAUSE};
 use super::token::Token;
 use crate::time::{Deadline, SuspendAwareInstant};
 
+const LOG: &str = "gocore_etcd_core::transport::token_upkeep";
+
 impl Transport {
     /// Logs in at the random times that `token.rs` has planned, if the token is in use. Watches that exist need none.
     pub(super) async fn renew_token_as_planned(self) {
@@ -22,7 +24,7 @@ impl Transport {
             if (has_requests || router.picker.affinity.has_keep_alives())
                 && let Err(error) = self.refresh_token(version, Deadline::after(self.0.token_renewal_timeout)).await
             {
-                tracing::debug!(%error, "no new token could be obtained; the old one stays in use");
+                tracing::debug!(target: LOG, %error, "no new token could be obtained; the old one stays in use");
             }
         }
     }
@@ -36,7 +38,7 @@ impl Transport {
             if let Some(seen) = seen
                 && let Err(error) = self.refresh_token(seen, Deadline::after(self.0.token_renewal_timeout)).await
             {
-                tracing::warn!(%error, "no new token could be obtained");
+                tracing::warn!(target: LOG, %error, "no new token could be obtained");
             }
         }
     }
@@ -92,7 +94,9 @@ impl Transport {
         match self.refresh_token(token.version, Deadline::NEVER).await {
             // etcd has reached the old token's index, so it answers.
             Ok(()) if tokens.current().raft_index() >= token.raft_index() => return,
-            Ok(()) => tracing::warn!("etcd was restored from a backup, or replaced; the user has logged in again"),
+            Ok(()) => tracing::warn!(
+                target: LOG, "etcd was restored from a backup, or replaced; the user has logged in again"
+            ),
             // Requests then fail with this error, and not with a timeout.
             Err(_) => tokens.log_out(token.version).await,
         }

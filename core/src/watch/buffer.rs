@@ -18,6 +18,8 @@ use crate::error::printable;
 use crate::sync::locked;
 use crate::time::SuspendAwareInstant;
 
+const LOG: &str = "gocore_etcd_core::watch::buffer";
+
 /// With more changes than this, the buffer is full.
 const MAX_CHANGES: usize = 4096;
 /// The same limit for the memory of the changes, in bytes.
@@ -106,7 +108,9 @@ impl Buffer {
         };
         if queue.exceeds(MAX_CHANGES, MAX_BYTES) && is_slow(queue) && queue.shrink(MAX_CHANGES, MAX_BYTES) {
             let key = printable(&self.target.key);
-            tracing::warn!(key, "a slow consumer gets only the newest change of each key, or a new snapshot");
+            tracing::warn!(
+                target: LOG, key, "a slow consumer gets only the newest change of each key, or a new snapshot"
+            );
         }
     }
 

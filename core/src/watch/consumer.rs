@@ -20,6 +20,8 @@ use crate::monitoring::{StatusEntryKind, StatusGuard};
 use crate::tasks::PendingRead;
 use crate::time::SuspendAwareInstant;
 
+const LOG: &str = "gocore_etcd_core::watch::consumer";
+
 /// One watch. Dropping it cancels the watch.
 #[derive(Debug)]
 pub(crate) struct Watch {
@@ -157,7 +159,7 @@ impl Watch {
             match self.next_or_error().await {
                 Ok(update) => return update,
                 Err(error) => {
-                    tracing::warn!(%error, "a watch cannot start; trying again")
+                    tracing::warn!(target: LOG, %error, "a watch cannot start; trying again")
                 }
             }
         }
@@ -183,7 +185,9 @@ impl Watch {
                 let (snapshot, requested_at, feed) = Box::pin(self.snapshot()).await?;
                 if let Some(why) = self.resync_cause.take() {
                     let (key, keys) = (printable(&self.target.key), snapshot.kvs.len());
-                    tracing::info!(key, ?why, keys, "a watch missed changes; a new snapshot replaces them");
+                    tracing::info!(
+                        target: LOG, key, ?why, keys, "a watch missed changes; a new snapshot replaces them"
+                    );
                 }
                 self.feed = feed.or(self.feed.take());
                 self.has_gap = false;

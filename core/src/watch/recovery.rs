@@ -13,6 +13,8 @@ use crate::kv_client::{KvClient, StoreRevision};
 use crate::tasks::PendingRead;
 use crate::time::Backoff;
 
+const LOG: &str = "gocore_etcd_core::watch::recovery";
+
 /// The name of the operation in errors.
 const RESYNC: &str = "watch.resync";
 
@@ -129,9 +131,11 @@ impl Retries {
             self.compactions += u32::from(error.kind() == ErrorKind::Compacted);
             if self.compactions == COMPACTIONS_BEFORE_WARNING {
                 self.compactions += 1;
-                tracing::warn!(%error, "the snapshots of a watch are compacted before they have arrived; trying again");
+                tracing::warn!(
+                    target: LOG, %error, "the snapshots of a watch are compacted before they have arrived; trying again"
+                );
             }
-            tracing::debug!(%error, "the read for a watch failed; trying again");
+            tracing::debug!(target: LOG, %error, "the read for a watch failed; trying again");
             pause = self.backoff.next_pause();
         }
     }

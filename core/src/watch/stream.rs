@@ -38,6 +38,8 @@ mod restore_check;
 mod silence;
 mod watch_ids;
 
+const LOG: &str = "gocore_etcd_core::watch::stream";
+
 #[derive(Debug)]
 pub(super) enum Command {
     Add(Subscription),
@@ -127,7 +129,7 @@ impl Task {
                 Ok(()) => return,
                 Err(error) => error,
             };
-            tracing::debug!(%error, watches = self.watches.len(), "watch stream ended");
+            tracing::debug!(target: LOG, %error, watches = self.watches.len(), "watch stream ended");
             self.is_down = true;
             // A health probe of the endpoint may end a silent stream before the stream's heartbeat does.
             if let Some(since) = heartbeat.silent_since(SuspendAwareInstant::now()) {
@@ -146,7 +148,7 @@ impl Task {
             {
                 match error.kind() {
                     ErrorKind::Unauthenticated => self.end_all_watches(&error),
-                    _ => tracing::debug!(%error, "token refresh for watches failed"),
+                    _ => tracing::debug!(target: LOG, %error, "token refresh for watches failed"),
                 }
             }
             let pause = Duration::from_millis(10) * 2u32.pow(self.failures.min(7));
@@ -330,7 +332,9 @@ impl Task {
     /// Ends all subscriptions, because the server refuses the user and another stream would not help. Each consumer
     /// gets the error from the read with which it recovers.
     fn end_all_watches(&mut self, why: &Error) {
-        tracing::warn!(error = %why, watches = self.watches.len(), "the server refuses the user of these watches");
+        tracing::warn!(
+            target: LOG, error = %why, watches = self.watches.len(), "the server refuses the user of these watches"
+        );
         for (_, watch) in self.watches.drain() {
             watch.fail();
         }
@@ -383,7 +387,7 @@ impl Task {
         }
         self.failures = 0;
         if std::mem::take(&mut self.is_down) {
-            tracing::info!(watches = self.watches.len(), "watches resumed");
+            tracing::info!(target: LOG, watches = self.watches.len(), "watches resumed");
         }
         if let Some(id) = id {
             self.warned_of_unanswered_creations &= !response.created;

@@ -16,6 +16,8 @@ use crate::tasks::PendingRead;
 use crate::time::SuspendAwareInstant;
 use crate::wire::{WatchRequest, WatchResponse};
 
+const LOG: &str = "gocore_etcd_core::watch::subscription";
+
 /// The start revision that stands for the current revision.
 const NOW: i64 = 0;
 
@@ -191,6 +193,7 @@ impl Subscription {
             Step::StartInFuture => {
                 let key = printable(&self.buffer.target.key);
                 tracing::warn!(
+                    target: LOG,
                     key,
                     store_revision = available_from,
                     "a watch starts at a revision that etcd has not reached, and skips the changes until then; if the \
@@ -265,7 +268,7 @@ impl Subscription {
         self.creation = Creation { is_refused: true, ..Creation::default() };
         self.set_connected(false);
         if !std::mem::replace(&mut self.warned, true) {
-            tracing::warn!(reason, "the server refused a watch; it starts again");
+            tracing::warn!(target: LOG, reason, "the server refused a watch; it starts again");
         }
     }
 

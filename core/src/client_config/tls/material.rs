@@ -20,6 +20,8 @@ use super::{Pem, TlsConfig};
 use crate::blocking;
 use crate::sync::locked;
 
+const LOG: &str = "gocore_etcd_core::client_config::tls::material";
+
 const HTTP2: &[u8] = b"h2";
 const NO_NAMES: &str = "the server's certificate has no names (subjectAltName); create it again with the server's, \
                         because a common name does not count";
@@ -103,10 +105,12 @@ impl ConnectorReloader {
             let reloader = Arc::clone(this);
             // A file may be on a slow network file system.
             match blocking::run(move || reloader.reload()).await.unwrap_or_else(|failure| Err(failure.to_string())) {
-                Ok(true) => tracing::info!("certificates were renewed: new connections use them"),
+                Ok(true) => tracing::info!(target: LOG, "certificates were renewed: new connections use them"),
                 Ok(false) => {}
                 Err(why) => {
-                    tracing::warn!(why, "renewed certificates cannot be used; new connections use the previous ones");
+                    tracing::warn!(
+                        target: LOG, why, "renewed certificates cannot be used; new connections use the previous ones"
+                    );
                 }
             }
         }

@@ -11,6 +11,8 @@ use crate::lock_queue::withdrawal::{MAX_PAUSE, MIN_PAUSE, Presence};
 use crate::time::{Backoff, Deadline};
 use crate::transport::CallKind;
 
+const LOG: &str = "gocore_etcd_core::lock_queue::queue_entry::entering";
+
 /// After more lost responses than this in a row, return an error instead of trying again: the network is not the cause.
 const MAX_LOST_RESPONSES: u32 = 4;
 
@@ -31,7 +33,9 @@ impl QueueEntry {
         let (mut lost_responses, mut attempts, mut backoff) = (0, 0, Backoff::new(MIN_PAUSE, MAX_PAUSE));
         loop {
             if attempts == ATTEMPTS_BEFORE_WARNING {
-                tracing::warn!(key = self.key, "entering the queue keeps failing; trying again after growing pauses");
+                tracing::warn!(
+                    target: LOG, key = self.key, "entering the queue keeps failing; trying again after growing pauses"
+                );
             }
             if attempts >= IMMEDIATE_ATTEMPTS {
                 // At the deadline, the transaction fails without being sent.
@@ -67,7 +71,9 @@ impl QueueEntry {
                             return Ok(EnterResult { revision: mine.create_revision, predecessors: None });
                         }
                         // Dropping the entry withdraws the key.
-                        Err(why) => tracing::debug!(%why, key = self.key, "it is unknown whether the key exists"),
+                        Err(why) => tracing::debug!(
+                            target: LOG, %why, key = self.key, "it is unknown whether the key exists"
+                        ),
                     }
                     return Err(error
                         .with_key_if_missing(request.key)
@@ -79,7 +85,7 @@ impl QueueEntry {
                         return Err(error.with_key_if_missing(request.key));
                     }
                     attempt = kv_client.clone();
-                    tracing::debug!(%error, key = self.key, "the response was lost: raising the fence");
+                    tracing::debug!(target: LOG, %error, key = self.key, "the response was lost: raising the fence");
                     self.raise_fence(&kv_client, request).await?;
                     // No older transaction can be applied any more. The next attempt shows whether one was.
                     continue;

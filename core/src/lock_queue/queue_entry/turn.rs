@@ -12,6 +12,8 @@ use crate::lock_queue::withdrawal::{MAX_PAUSE, MIN_PAUSE};
 use crate::time::Backoff;
 use crate::transport::CallKind;
 
+const LOG: &str = "gocore_etcd_core::lock_queue::queue_entry::turn";
+
 /// The revision with which a read returns the current state.
 const CURRENT_REVISION: i64 = 0;
 
@@ -51,7 +53,7 @@ impl QueueEntry {
                 }
                 // The entry remains valid as long as the session, even if a read fails.
                 Err(error) if is_transient(&error) && !request.deadline.has_passed() => {
-                    tracing::debug!(%error, key = self.key, "checking the queue failed; trying again");
+                    tracing::debug!(target: LOG, %error, key = self.key, "checking the queue failed; trying again");
                     self.wait_for(backoff.pause(), request).await?;
                 }
                 Err(error) => return Err(error.with_key_if_missing(request.key)),
@@ -75,7 +77,7 @@ impl QueueEntry {
                 Ok(counted) => *position = Some(counted),
                 Err(error) if error.kind() == ErrorKind::Compacted && at != CURRENT_REVISION => at = CURRENT_REVISION,
                 Err(error) => {
-                    tracing::debug!(%error, key = self.key, "counting the contenders ahead failed");
+                    tracing::debug!(target: LOG, %error, key = self.key, "counting the contenders ahead failed");
                     if !is_transient(&error) {
                         return std::future::pending().await;
                     }
@@ -159,7 +161,9 @@ impl QueueEntry {
                     return Ok((before, revision));
                 }
                 Ok(_) => {}
-                Err(error) => tracing::debug!(%error, key = self.key, "one member did not confirm the turn"),
+                Err(error) => tracing::debug!(
+                    target: LOG, %error, key = self.key, "one member did not confirm the turn"
+                ),
             }
         }
         let read = ranges.into_iter().fold(Txn::new(), |txn, range| txn.then(Op::Get(range)));

@@ -15,6 +15,8 @@ use crate::transport::http2::connection::Connection;
 use crate::transport::timing::SHARING_PAUSE;
 use crate::transport::traffic_class::TrafficClass;
 
+const LOG: &str = "gocore_etcd_core::transport::endpoint::sharing";
+
 #[derive(Default)]
 pub(super) struct Sharing {
     started: Notify,
@@ -54,7 +56,9 @@ impl Endpoint {
         match own.establish().await {
             Ok(()) => self.move_requests(&shared, &own),
             Err(error) => {
-                tracing::debug!(endpoint = %self, %error, "requests stay on the connection of the watches");
+                tracing::debug!(
+                    target: LOG, endpoint = %self, %error, "requests stay on the connection of the watches"
+                );
                 pause.wait_until_passed().await;
             }
         }

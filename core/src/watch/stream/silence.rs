@@ -18,6 +18,8 @@ use crate::transport::{StreamPlacement, Transport, WatchResponses, WatchStream};
 use crate::watch::subscription::Subscription;
 use crate::wire::WatchRequest;
 
+const LOG: &str = "gocore_etcd_core::watch::stream::silence";
+
 /// Checks the stream's member, after the usual pause unless `is_urgent`. If the answer is overdue, returns the wait for it.
 pub(super) async fn check_member<'a>(
     transport: &Transport,
@@ -137,7 +139,9 @@ impl Task {
 
     fn leave<T>(&self, placement: &StreamPlacement, why: &'static str) -> Result<T> {
         placement.report_no_response();
-        tracing::warn!(watches = self.watches.len(), why, "a watch stream is silent; a new one replaces it");
+        tracing::warn!(
+            target: LOG, watches = self.watches.len(), why, "a watch stream is silent; a new one replaces it"
+        );
         Err(unavailable(why))
     }
 
@@ -163,6 +167,7 @@ impl Task {
         }
         if !std::mem::replace(&mut self.warned_of_unanswered_creations, true) {
             tracing::warn!(
+                target: LOG,
                 watches = count,
                 "etcd answers requests, but not the creation of watches, which now read a snapshot every few seconds; \
                  behind etcd's gRPC proxy, the usual cause is an expired token or a frozen member"
