@@ -26,7 +26,8 @@ use super::{LOG, Lease, LeaseEnd};
 use crate::error::{Error, ErrorKind, Result};
 use crate::tasks::Tasks;
 use crate::time::{Deadline, SuspendAwareInstant, jittered, sleep_until};
-use crate::transport::timing::{MIN_RENEWAL_TIMEOUT, OVERTAKE_FACTOR, STREAM_TIMEOUT};
+use crate::transport::overtaking::{head_start_of_renewal, silence_after_answer};
+use crate::transport::timing::STREAM_TIMEOUT;
 use crate::transport::{KeepAlive, KeepAliveResponse, TokenVersion, Transport};
 
 /// How late etcd's gRPC proxy answers the first renewal of a lease on a stream: it sends renewals twice a second.
@@ -331,7 +332,7 @@ impl Drop for KeepAliveTask {
 /// Returns when a read that is sent after a delay has overtaken the stream. The delay grows with `failures`, in case only
 /// renewals are slow.
 async fn later_read_answered(transport: Transport, failures: u32) {
-    tokio::time::sleep(MIN_RENEWAL_TIMEOUT * (1 + failures.min(64) / 4) + transport.slowness()).await;
+    tokio::time::sleep(head_start_of_renewal(failures, transport.slowness())).await;
     loop {
         // A proxy that uses round robin may pass one read to the frozen member too, so several are sent at once. With
         // the same number of requests between two streams, it could pass every stream to the same member.
@@ -340,7 +341,7 @@ async fn later_read_answered(transport: Transport, failures: u32) {
             .collect();
         while let Some(is_answered) = reads.next().await {
             if is_answered {
-                return tokio::time::sleep(transport.slowness() * (OVERTAKE_FACTOR - 1)).await;
+                return tokio::time::sleep(silence_after_answer(transport.slowness())).await;
             }
         }
         tokio::time::sleep(STREAM_TIMEOUT).await;

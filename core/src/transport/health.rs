@@ -14,10 +14,10 @@ use std::time::Duration;
 use self::endpoint_health::EndpointHealth;
 use self::events::Answer;
 pub(super) use self::events::{EndpointId, Failover, HealthSignal, HealthState, Verdict};
+use super::overtaking::allowed_silence;
 use super::timing::{
     COPY_PAUSE, COPY_PAUSE_ROUND_TRIPS, MAX_LOGIN_PAUSE, MAX_PROBE_TIMEOUT, MAX_SLOWNESS, MIN_LOGIN_PAUSE,
-    MIN_PROBE_TIMEOUT, OVERTAKE_FACTOR, QUICK_ROUND_TRIP, REQUEST_AVOIDANCE, SILENCE_TIMEOUT, STREAM_AVOIDANCE,
-    doubled,
+    MIN_PROBE_TIMEOUT, QUICK_ROUND_TRIP, REQUEST_AVOIDANCE, SILENCE_TIMEOUT, STREAM_AVOIDANCE, doubled,
 };
 use super::token::TokenVersion;
 use crate::time::SuspendAwareInstant;
@@ -186,7 +186,7 @@ impl Health {
     pub(super) fn overtaken_at(&self, since: SuspendAwareInstant) -> SuspendAwareInstant {
         let later =
             self.healthy().filter_map(|endpoint| endpoint.last_answer).filter(|answer| answer.asked_at >= since);
-        later.map(|answer| since.plus(answer.took * OVERTAKE_FACTOR)).min().unwrap_or(SuspendAwareInstant::NEVER)
+        later.map(|answer| since.plus(allowed_silence(answer.took))).min().unwrap_or(SuspendAwareInstant::NEVER)
     }
 
     fn stall_overtaken_at(&self, id: EndpointId) -> SuspendAwareInstant {

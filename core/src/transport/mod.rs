@@ -56,6 +56,7 @@ mod keep_alive_stream;
 mod member_check;
 mod member_status;
 mod our_cluster;
+pub(crate) mod overtaking;
 mod picker;
 mod probe;
 mod raw_channel;

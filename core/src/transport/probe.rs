@@ -30,7 +30,8 @@ use super::health::Verdict;
 use super::http2::connection::Connection;
 use super::http2::failure;
 use super::our_cluster::{OurCluster, WrongCluster};
-use super::timing::{MAX_DIAL_PAUSE, MAX_PROBE_PAUSE, MIN_PROBE_TIMEOUT, OVERTAKE_FACTOR, QUICK_ROUND_TRIP};
+use super::overtaking::has_connection_overtaken;
+use super::timing::{MAX_DIAL_PAUSE, MAX_PROBE_PAUSE, MIN_PROBE_TIMEOUT, QUICK_ROUND_TRIP};
 use super::traffic_class::TrafficClass;
 use crate::time::{Deadline, SuspendAwareInstant, jittered};
 use crate::wire::RangeRequest;
@@ -134,8 +135,7 @@ impl<'a> Prober<'a> {
                 Verdict::Alive(asked_at) => {
                     self.reads.clear();
                     let replacement = Some(connection).filter(|answered| !answered.is_same(&current));
-                    let is_quick =
-                        asked_at.elapsed() <= QUICK_ROUND_TRIP.max(self.started.elapsed() / OVERTAKE_FACTOR.pow(2));
+                    let is_quick = has_connection_overtaken(asked_at.elapsed(), self.started.elapsed());
                     return ProbeResult { has_overtaken: replacement.is_some() && is_quick, replacement, ..result };
                 }
                 _ if result.is_misdirected && !std::mem::replace(&mut was_misdirected, true) => self.dial(),

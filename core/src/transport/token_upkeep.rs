@@ -7,8 +7,9 @@ use tokio::time::sleep;
 
 use super::handle::Transport;
 use super::http2::connection::Connection;
+use super::overtaking::{PAUSE_BEFORE_READ, READS_WITHOUT_TOKEN, allowed_silence, silence_after_answer};
 use super::probe;
-use super::timing::{OVERTAKE_FACTOR, SILENCE_TIMEOUT, UNANSWERED_TOKEN_PAUSE};
+use super::timing::{SILENCE_TIMEOUT, UNANSWERED_TOKEN_PAUSE};
 use super::token::Token;
 use crate::time::{Deadline, SuspendAwareInstant};
 
@@ -57,7 +58,8 @@ impl Transport {
             };
             checked_at = SuspendAwareInstant::now();
             let connection = endpoint.unary();
-            let deadline = Deadline::after(self.0.token_renewal_timeout + 2 * OVERTAKE_FACTOR * self.slowness());
+            let deadline =
+                Deadline::after(self.0.token_renewal_timeout + READS_WITHOUT_TOKEN * allowed_silence(self.slowness()));
             if deadline.run_within(self.is_unanswered(&connection, &token)).await.unwrap_or(false) {
                 self.replace_unanswered(&token).await;
                 sleep(UNANSWERED_TOKEN_PAUSE).await;
@@ -71,13 +73,13 @@ impl Transport {
     async fn is_unanswered(&self, connection: &Connection, token: &Token) -> bool {
         let key = &self.0.router.shared.probe_key;
         let is_overtaken = async {
-            for _ in 0..2 {
-                sleep(SILENCE_TIMEOUT / 4).await;
+            for _ in 0..READS_WITHOUT_TOKEN {
+                sleep(PAUSE_BEFORE_READ).await;
                 let asked_at = SuspendAwareInstant::now();
                 if !probe::is_read_answered(connection, key).await {
                     return false;
                 }
-                sleep(asked_at.elapsed() * (OVERTAKE_FACTOR - 1)).await;
+                sleep(silence_after_answer(asked_at.elapsed())).await;
             }
             true
         };
