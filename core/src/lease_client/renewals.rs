@@ -15,7 +15,7 @@ use std::time::Duration;
 
 use super::{Lease, LeaseEnd, Ttl};
 use crate::time::{SuspendAwareInstant, jittered};
-use crate::transport::timing::{MAX_RENEWAL_TIMEOUT, MIN_RENEWAL_TIMEOUT};
+use crate::transport::timing::{MAX_RENEWAL_TIMEOUT, MIN_RENEWAL_TIMEOUT, doubled};
 
 /// The maximum number of renewals in flight on a stream.
 pub(super) const MAX_IN_FLIGHT: usize = 32;
@@ -266,7 +266,7 @@ impl Renewals {
     fn silent_at(&self) -> Option<SuspendAwareInstant> {
         let shortest = self.in_flight.iter().filter_map(|id| self.entries.get(id)).map(|entry| entry.lease.ttl()).min();
         let timeout = (shortest? / 6).clamp(MIN_RENEWAL_TIMEOUT, MAX_RENEWAL_TIMEOUT);
-        let timeout = timeout * (1 << self.unanswered_streams.min(3)) + self.slowness.min(shortest? / 6);
+        let timeout = doubled(timeout, self.unanswered_streams, 8 * timeout) + self.slowness.min(shortest? / 6);
         Some(self.last_response?.plus(timeout + self.response_delay))
     }
 

@@ -27,7 +27,7 @@ use crate::error::{Error, ErrorKind, Result};
 use crate::tasks::Tasks;
 use crate::time::{Deadline, SuspendAwareInstant, jittered, sleep_until};
 use crate::transport::overtaking::{head_start_of_renewal, silence_after_answer};
-use crate::transport::timing::STREAM_TIMEOUT;
+use crate::transport::timing::{STREAM_TIMEOUT, doubled};
 use crate::transport::{KeepAlive, KeepAliveResponse, TokenVersion, Transport};
 
 /// How late etcd's gRPC proxy answers the first renewal of a lease on a stream: it sends renewals twice a second.
@@ -36,6 +36,10 @@ const PROXY_DELAY: Duration = Duration::from_millis(500);
 /// How long the gRPC proxy may take to forget the leases of a stream that has ended. A renewal that comes earlier is
 /// answered late.
 const PROXY_PAUSE: Duration = Duration::from_millis(50);
+
+/// The pause before a new stream. It doubles with each one that ended without a response.
+const MIN_PAUSE: Duration = Duration::from_millis(20);
+const MAX_PAUSE: Duration = Duration::from_millis(640);
 
 /// Why a stream that has not failed is no longer served.
 enum StreamEnd {
@@ -265,7 +269,7 @@ impl KeepAliveTask {
             }
         }
         if self.failures > 0 {
-            let pause = Duration::from_millis(20) * 2u32.pow(self.failures.min(5));
+            let pause = doubled(MIN_PAUSE, self.failures, MAX_PAUSE);
             self.while_tracking_leases(tokio::time::sleep(jittered(pause))).await;
         }
         self.failures = self.failures.saturating_add(1);

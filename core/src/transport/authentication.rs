@@ -19,6 +19,7 @@ use super::error_class;
 use super::handle::{Inner, Transport};
 use super::retry::Call;
 use super::retry_policy::CallKind;
+use super::timing::doubled;
 use super::token::{AuthOutcome, Login, TokenVersion};
 use crate::client_config::Password;
 use crate::error::{Error, ErrorKind, Result};
@@ -105,7 +106,7 @@ impl Transport {
         self.renew_token(call.op, seen, call.deadline).await.map_err(|error| error.with_key_if_missing(call.key))?;
         if refusals > 0 {
             // The pause comes after the renewal, because it gives all members time to learn the new token.
-            let pause = sleep(jittered(RENEWAL_PAUSE * (1 << refusals)));
+            let pause = sleep(jittered(doubled(RENEWAL_PAUSE, refusals, Duration::MAX)));
             call.deadline.run_within(pause).await.map_err(|_| refused())?;
         }
         Ok(())

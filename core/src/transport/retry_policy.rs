@@ -6,6 +6,7 @@
 use std::time::Duration;
 
 use super::error_class::{ErrorClass, RetryAction, SendOutcome};
+use super::timing::doubled;
 
 /// What happens if the server receives a request twice.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -92,8 +93,7 @@ impl RetryPolicy {
             RetryAction::Retry if self.kind == CallKind::Login && self.uncertain => RetryDecision::Stop,
             RetryAction::Retry => {
                 self.failures = self.failures.saturating_add(1);
-                let doubled = MIN_PAUSE.saturating_mul(1 << (self.failures - 1).min(8));
-                RetryDecision::Pause(doubled.min(MAX_PAUSE))
+                RetryDecision::Pause(doubled(MIN_PAUSE, self.failures - 1, MAX_PAUSE))
             }
         }
     }

@@ -9,11 +9,12 @@ use std::time::Duration;
 use tokio::sync::watch;
 
 use super::health::EndpointId;
+use super::timing::doubled;
 
 /// How long a watch stream waits before it moves to the preferred endpoint, varied by ±50 %. The pause doubles after
 /// each move that did not bring the stream to the preferred endpoint.
 const MOVE_DELAY: Duration = Duration::from_secs(1);
-const MAX_DOUBLINGS: u32 = 6;
+const MAX_MOVE_DELAY: Duration = Duration::from_secs(64);
 
 #[derive(Default)]
 pub(super) struct StreamAffinity(watch::Sender<State>);
@@ -81,7 +82,7 @@ impl StreamAffinity {
     /// Returns when a stream at `endpoint` should move to the preferred one: renewals are answered there, and it stayed
     /// preferred for a pause. The pause grows with `failed_moves`, the number of moves that did not help.
     pub(super) async fn wait_until_should_move(&self, endpoint: EndpointId, failed_moves: u32) {
-        let pause = MOVE_DELAY * 2u32.pow(failed_moves.min(MAX_DOUBLINGS));
+        let pause = doubled(MOVE_DELAY, failed_moves, MAX_MOVE_DELAY);
         self.wait_until_other_endpoint_preferred(endpoint, pause.mul_f64(0.5 + fastrand::f64())).await;
     }
 

@@ -128,6 +128,6 @@ impl Slowness {
 }
 
 /// Returns `first` doubled `times` times, but at most `limit`.
-pub(super) fn doubled(first: Duration, times: u32, limit: Duration) -> Duration {
+pub(crate) fn doubled(first: Duration, times: u32, limit: Duration) -> Duration {
     first.saturating_mul(1 << times.min(16)).min(limit)
 }

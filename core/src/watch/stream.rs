@@ -28,7 +28,7 @@ use super::subscription::Subscription;
 use crate::error::{Error, ErrorKind, Result};
 use crate::tasks::Tasks;
 use crate::time::{Deadline, SuspendAwareInstant, jittered, sleep_until};
-use crate::transport::timing::STREAM_TIMEOUT;
+use crate::transport::timing::{STREAM_TIMEOUT, doubled};
 use crate::transport::{StreamPlacement, TokenVersion, Transport, WatchStream};
 use crate::wire::{WatchRequest, WatchResponse};
 
@@ -39,6 +39,10 @@ mod silence;
 mod watch_ids;
 
 const LOG: &str = "gocore_etcd_core::watch::stream";
+
+/// The pause before a new stream. It doubles with each one that ended without a response.
+const MIN_PAUSE: Duration = Duration::from_millis(10);
+const MAX_PAUSE: Duration = Duration::from_millis(1280);
 
 #[derive(Debug)]
 pub(super) enum Command {
@@ -151,7 +155,7 @@ impl Task {
                     _ => tracing::debug!(target: LOG, %error, "token refresh for watches failed"),
                 }
             }
-            let pause = Duration::from_millis(10) * 2u32.pow(self.failures.min(7));
+            let pause = doubled(MIN_PAUSE, self.failures, MAX_PAUSE);
             self.failures = self.failures.saturating_add(1);
             tokio::time::sleep(jittered(pause)).await;
         }
