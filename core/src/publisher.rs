@@ -11,9 +11,11 @@ use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use self::by_key::PublishersByKey;
-pub(crate) use self::status::{KeyKind, PublishSpec};
-use self::status::{LastValue, PublisherState};
-pub use self::status::{RegistrationChanges, RegistrationState};
+pub use self::changes::RegistrationChanges;
+use self::shared_state::PublisherState;
+use self::spec::LastValue;
+pub(crate) use self::spec::{KeyKind, PublishSpec};
+pub use self::status::RegistrationState;
 use self::task::Task;
 use crate::error::{Error, ErrorKind, Result};
 use crate::kv_client::KvClient;
@@ -23,7 +25,10 @@ use crate::time::Deadline;
 use crate::watch::Watches;
 
 mod by_key;
+mod changes;
 mod ownership;
+mod shared_state;
+mod spec;
 mod status;
 mod task;
 

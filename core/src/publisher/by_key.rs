@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::{Arc, Mutex};
 
-use super::status::PublisherState;
+use super::shared_state::PublisherState;
 use crate::sync::locked;
 
 /// A publisher is listed until its leases have ended.

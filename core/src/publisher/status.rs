@@ -1,63 +1,10 @@
 //! The desired and the actual state of a published key. No I/O.
 
-use std::convert::Infallible;
-use std::fmt;
-use std::sync::atomic::AtomicBool;
-use std::sync::{Arc, Mutex, MutexGuard};
+use std::sync::Arc;
 
-use tokio::sync::Notify;
-
-use crate::error::{Error, ErrorKind, Result, printable};
-use crate::event_stream::EventStream;
-use crate::kv_client::KvClient;
-use crate::lease_client::{Lease, Ttl};
-use crate::monitoring::{Missing, StatusSource};
-use crate::sync::locked;
-
-/// The `tracing` target. Users configure their logs by this name.
-pub(super) const LOG: &str = "gocore_etcd_core::registry";
-
-/// What to publish, and how.
-pub(crate) struct PublishSpec {
-    pub(crate) key_kind: KeyKind,
-    pub(crate) key: Vec<u8>,
-    pub(crate) value: Vec<u8>,
-    pub(crate) ttl: Ttl,
-    /// Whether to fail instead of replacing an existing key.
-    pub(crate) exclusive: bool,
-    /// Whether the caller does not wait until the key is written.
-    pub(crate) background: bool,
-    /// Whether the key is only written after its health check has passed.
-    pub(crate) has_health_check: bool,
-}
-
-/// Makes the last value of a key from its newest one.
-pub(crate) type LastValue = fn(&[u8]) -> Vec<u8>;
-
-/// The kind of a published key. Only errors, the log and the pauses after a denial differ.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum KeyKind {
-    /// An instance of a service.
-    Instance,
-    /// A key in a user-defined layout.
-    Key,
-    /// The report of a configuration manager.
-    Report,
-}
-
-impl KeyKind {
-    pub(crate) const fn op(self) -> &'static str {
-        match self {
-            Self::Instance => "registry.register",
-            Self::Key => "kv.publish",
-            Self::Report => "config.report",
-        }
-    }
-
-    pub(super) fn instance_or_key<T>(self, instance: T, key: T) -> T {
-        if self == Self::Instance { instance } else { key }
-    }
-}
+use super::spec::{KeyKind, LastValue, PublishSpec};
+use crate::error::{Error, ErrorKind, Result};
+use crate::lease_client::Lease;
 
 /// The state of a registration, or of a [published key](crate::Kv::publish).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -76,145 +23,6 @@ pub enum RegistrationState {
     Deregistered = 5,
     /// The owner has paused the registration, or its health check fails: the instance is not in etcd until that ends.
     Paused = 6,
-}
-
-/// The status of a registration, shared by its owner, its background task and the tasks that wait for a change.
-///
-/// A program may keep many thousand registrations, so this uses a mutex and a `Notify`, which need less memory
-/// than a channel.
-pub(super) struct PublisherState {
-    pub(super) key_kind: KeyKind,
-    pub(super) key: Box<[u8]>,
-    pub(super) kv_client: KvClient,
-    /// Whether a write of the key may have reached a server. Up to date once the registration has ended.
-    pub(super) was_sent: AtomicBool,
-    status: Mutex<Status>,
-    /// Fires after each change of the status.
-    changed: Notify,
-}
-
-impl StatusSource for PublisherState {
-    fn key(&self) -> String {
-        String::from_utf8_lossy(&self.key).into_owned()
-    }
-
-    fn state(&self) -> &'static str {
-        match self.status().state() {
-            RegistrationState::Registered => "registered",
-            RegistrationState::Suspect => "suspect",
-            RegistrationState::Recovering => "recovering",
-            RegistrationState::Paused => "paused",
-            RegistrationState::Conflict => "conflict",
-            RegistrationState::Deregistered => "deregistered",
-        }
-    }
-
-    fn missing(&self) -> Option<Missing> {
-        self.status().is_missing().then(|| self.key_kind.instance_or_key(Missing::Instance, Missing::Key))
-    }
-}
-
-impl PublisherState {
-    pub(super) fn new(spec: &PublishSpec, kv_client: KvClient) -> Self {
-        let status = Status {
-            value: spec.value.as_slice().into(),
-            is_paused: false,
-            is_healthy: (!spec.has_health_check).then_some(true),
-            generation: 1,
-            is_ended_by_owner: false,
-            is_replaced_by_owner: false,
-            is_left_to_expire: false,
-            last_value: None,
-            awaited_generation: u64::from(!spec.background),
-            lease: None,
-            exists: false,
-            state: RegistrationState::Recovering,
-            stored_generation: 0,
-            failure: None,
-            removed: None,
-        };
-        let (key_kind, key, status) = (spec.key_kind, spec.key.as_slice().into(), Mutex::new(status));
-        Self { key_kind, key, kv_client, was_sent: AtomicBool::new(false), status, changed: Notify::new() }
-    }
-
-    /// The key, for the log.
-    pub(super) fn printable_key(&self) -> String {
-        printable(&self.key)
-    }
-
-    /// The current status. Do not wait while holding it.
-    pub(super) fn status(&self) -> MutexGuard<'_, Status> {
-        locked(&self.status)
-    }
-
-    /// Changes the status and wakes the waiters.
-    pub(super) fn change<T>(&self, change: impl FnOnce(&mut Status) -> T) -> T {
-        let changed = change(&mut self.status());
-        self.changed.notify_waiters();
-        changed
-    }
-
-    /// Checks the lease against the clock, and reports the state to the waiters if it has changed.
-    pub(super) fn refresh_state(&self) {
-        let (reported, state) = {
-            let status = self.status();
-            (status.state, status.state())
-        };
-        if state == reported {
-            return;
-        }
-        self.change(|status| status.state = state);
-        match (reported, state) {
-            (_, RegistrationState::Recovering) => {
-                let (key, what) =
-                    (self.printable_key(), self.key_kind.instance_or_key("an instance", "a published key"));
-                tracing::warn!(target: LOG, key, "{what} may be gone: its lease was not renewed in time");
-            }
-            (RegistrationState::Recovering, _) => self.log_restored(),
-            _ => {}
-        }
-    }
-
-    /// Logs that other clients see the instance again.
-    pub(super) fn log_restored(&self) {
-        self.kv_client.transport().monitor().metrics().record_reregistration();
-        let what = self.key_kind.instance_or_key("an instance is registered", "a key is published");
-        tracing::info!(target: LOG, key = self.printable_key(), "{what} again");
-    }
-
-    /// Calls [`PublisherState::refresh_state`] after each change of the current lease.
-    pub(super) async fn refresh_state_on_lease_changes(&self) -> Infallible {
-        loop {
-            let changed = self.changed.notified();
-            let lease = self.status().lease.clone();
-            match &lease {
-                Some(lease) => {
-                    let lease_changed = lease.changed();
-                    self.refresh_state();
-                    tokio::select! {
-                        () = changed => {}
-                        () = lease_changed => {}
-                    }
-                }
-                None => changed.await,
-            }
-        }
-    }
-
-    /// Waits until `find` returns something.
-    ///
-    /// # Cancel safety
-    /// Safe.
-    pub(super) async fn until<T>(&self, find: impl Fn(&Status) -> Option<T>) -> T {
-        loop {
-            // From here on, no change is missed.
-            let changed = self.changed.notified();
-            if let Some(found) = find(&self.status()) {
-                return found;
-            }
-            changed.await;
-        }
-    }
 }
 
 /// The desired state, which the owner sets, and the actual state, which the background task sets.
@@ -243,7 +51,7 @@ pub(super) struct Status {
     /// Whether the key was written under this lease and has not been deleted since, as far as is known.
     exists: bool,
     /// The state that was last reported to the waiters.
-    state: RegistrationState,
+    pub(super) state: RegistrationState,
     /// The newest generation that was stored.
     stored_generation: u64,
     /// The last failure, with the generation that it concerns.
@@ -253,6 +61,26 @@ pub(super) struct Status {
 }
 
 impl Status {
+    pub(super) fn new(spec: &PublishSpec) -> Self {
+        Self {
+            value: spec.value.as_slice().into(),
+            is_paused: false,
+            is_healthy: (!spec.has_health_check).then_some(true),
+            generation: 1,
+            is_ended_by_owner: false,
+            is_replaced_by_owner: false,
+            is_left_to_expire: false,
+            last_value: None,
+            awaited_generation: u64::from(!spec.background),
+            lease: None,
+            exists: false,
+            state: RegistrationState::Recovering,
+            stored_generation: 0,
+            failure: None,
+            removed: None,
+        }
+    }
+
     /// The value that the key must have, or None if it must be absent; and the number of this generation.
     pub(super) fn desired(&self) -> (Option<Arc<[u8]>>, u64) {
         (self.is_wanted().then(|| self.value.clone()), self.generation)
@@ -263,7 +91,7 @@ impl Status {
     }
 
     /// Whether the owner wants the key in etcd, and it is not there or not ours.
-    fn is_missing(&self) -> bool {
+    pub(super) fn is_missing(&self) -> bool {
         use RegistrationState::{Conflict, Paused, Recovering};
         let is_given_up = self.is_ended_by_owner || self.is_replaced_by_owner;
         // The state stays `Paused` while etcd refuses to resume.
@@ -393,50 +221,5 @@ impl Status {
             (_, Some((failed, error))) if *failed >= generation && !error.is_retryable() => Some(Err(error.clone())),
             _ => None,
         }
-    }
-}
-
-/// The changes of a registration's state. It does not keep the registration alive.
-#[must_use = "the subscription ends when this is dropped"]
-pub struct RegistrationChanges {
-    shared: Arc<PublisherState>,
-    last: Option<RegistrationState>,
-}
-
-// Released API, which the fields do not imply. This type only reads the shared state.
-impl std::panic::UnwindSafe for RegistrationChanges {}
-impl std::panic::RefUnwindSafe for RegistrationChanges {}
-
-impl RegistrationChanges {
-    pub(super) fn new(shared: Arc<PublisherState>) -> Self {
-        Self { shared, last: None }
-    }
-
-    /// The first call returns the current state, each further call waits for a change. A slow caller may miss states,
-    /// but never the newest. Returns None after `Deregistered`.
-    ///
-    /// # Cancel safety
-    /// Safe: no change is lost.
-    pub async fn next(&mut self) -> Option<RegistrationState> {
-        let last = self.last;
-        if last == Some(RegistrationState::Deregistered) {
-            return None;
-        }
-        self.last = Some(self.shared.until(|status| Some(status.state).filter(|state| Some(*state) != last)).await);
-        self.last
-    }
-
-    /// The results of [`next`](Self::next) as a stream.
-    pub fn into_stream(self) -> EventStream<RegistrationState> {
-        EventStream::new(self, |mut changes| async { Some((changes.next().await?, changes)) })
-    }
-}
-
-impl fmt::Debug for RegistrationChanges {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("RegistrationChanges")
-            .field("key", &self.shared.printable_key())
-            .field("last", &self.last)
-            .finish()
     }
 }

@@ -8,7 +8,9 @@ use std::time::Duration;
 
 use super::by_key::{PublishersByKey, Writer};
 use super::ownership::{KeyState, Ownership};
-use super::status::{KeyKind, LOG, PublishSpec, PublisherState, RegistrationState, Status};
+use super::shared_state::{LOG, PublisherState};
+use super::spec::{KeyKind, PublishSpec};
+use super::status::{RegistrationState, Status};
 use crate::descriptor::Descriptor;
 use crate::error::{Error, ErrorKind, Result, printable};
 use crate::kv_client::KeyValue;
