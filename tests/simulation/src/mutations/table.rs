@@ -236,14 +236,14 @@ pub const ALL: &[Mutation] = &[
     Mutation {
         name: "lagging-member-kept",
         scenario: "links",
-        file: "watch/stream.rs",
+        file: "watch/stream/serving.rs",
         old: "member_check, if ",
         new: "member_check, if !MUTATED && ",
     },
     Mutation {
         name: "late-creation-given-up",
         scenario: "quiet",
-        file: "watch/stream.rs",
+        file: "watch/stream/serving.rs",
         old: "until_silent.is_zero() || may_be_dropped",
         new: "until_silent.is_zero() || may_be_dropped || MUTATED",
     },
@@ -442,7 +442,7 @@ pub const ALL: &[Mutation] = &[
     Mutation {
         name: "progress-of-a-stream-dropped",
         scenario: "quiet",
-        file: "watch/stream.rs",
+        file: "watch/stream/responses.rs",
         old: "if self.transport.server_features().has_reliable_progress {",
         new: "if self.transport.server_features().has_reliable_progress && !MUTATED {",
     },
@@ -484,7 +484,7 @@ pub const ALL: &[Mutation] = &[
     Mutation {
         name: "silence-not-counted-in-the-age",
         scenario: "status",
-        file: "watch/stream.rs",
+        file: "watch/stream/serving.rs",
         old: "silent_since = heartbeat.last_activity()",
         new: "silent_since = if MUTATED { now } else { heartbeat.last_activity() }",
     },
@@ -499,7 +499,7 @@ pub const ALL: &[Mutation] = &[
     Mutation {
         name: "silent-watch-stream-kept",
         scenario: "status",
-        file: "watch/stream.rs",
+        file: "watch/stream/serving.rs",
         old: "|| responses.is_receiving()",
         new: "|| responses.is_receiving() || MUTATED",
     },
@@ -583,7 +583,7 @@ pub const ALL: &[Mutation] = &[
     Mutation {
         name: "watch-with-an-old-jwt",
         scenario: "ordinary",
-        file: "watch/stream.rs",
+        file: "watch/stream/serving.rs",
         old: "placement.has_outdated_jwt()",
         new: "placement.has_outdated_jwt() && !MUTATED",
     },
