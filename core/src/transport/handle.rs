@@ -4,11 +4,11 @@ use std::sync::atomic::{AtomicU32, Ordering};
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
-use super::endpoint::Endpoint;
-use super::health::{EndpointId, HealthState};
+use super::endpoints::endpoint::Endpoint;
+use super::endpoints::health::{EndpointId, HealthState};
 use super::http2::target::{ConnectionSettings, Target};
-use super::our_cluster::ClusterEpoch;
-use super::router::Router;
+use super::identity::our_cluster::ClusterEpoch;
+use super::routing::router::Router;
 use super::server_features::ServerFeatures;
 use super::token::TokenVersion;
 use crate::client_config::Address;

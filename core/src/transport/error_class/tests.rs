@@ -9,9 +9,9 @@ use super::{
     is_stale_token,
 };
 use crate::error::ErrorKind as K;
-use crate::transport::health::EndpointId;
+use crate::transport::endpoints::health::EndpointId;
 use crate::transport::http2::failure::ConnectError;
-use crate::transport::router::never_sent;
+use crate::transport::routing::router::never_sent;
 
 fn status_caused_by(source: impl std::error::Error + Send + Sync + 'static) -> Status {
     Status::from_error(Box::new(source))

@@ -30,7 +30,7 @@ pub const ALL: &[Mutation] = &[
     Mutation {
         name: "any-cluster-used",
         scenario: "addresses",
-        file: "transport/our_cluster.rs",
+        file: "transport/identity/our_cluster.rs",
         old: "found == ours",
         new: "found == ours || MUTATED",
     },
@@ -44,7 +44,7 @@ pub const ALL: &[Mutation] = &[
     Mutation {
         name: "busy-connection-shared",
         scenario: "links",
-        file: "transport/endpoint/sharing.rs",
+        file: "transport/endpoints/endpoint/sharing.rs",
         old: "busy, if ",
         new: "busy, if !MUTATED && ",
     },
@@ -72,7 +72,7 @@ pub const ALL: &[Mutation] = &[
     Mutation {
         name: "check-without-a-token",
         scenario: "ordinary",
-        file: "transport/endpoint/checks.rs",
+        file: "transport/endpoints/endpoint/checks.rs",
         old: "|_| is_valid",
         new: "|_| is_valid && !MUTATED",
     },
@@ -100,7 +100,7 @@ pub const ALL: &[Mutation] = &[
     Mutation {
         name: "connection-not-shared",
         scenario: "ordinary",
-        file: "transport/endpoint/sharing.rs",
+        file: "transport/endpoints/endpoint/sharing.rs",
         old: "|_| may_share",
         new: "|_| may_share && !MUTATED",
     },
@@ -128,7 +128,7 @@ pub const ALL: &[Mutation] = &[
     Mutation {
         name: "doubt-not-reported",
         scenario: "kv",
-        file: "transport/retry_policy.rs",
+        file: "transport/unary/retry_policy.rs",
         old: "(self.uncertain || sent > 0)",
         new: "(self.uncertain || sent > 0) && !MUTATED",
     },
@@ -163,7 +163,7 @@ pub const ALL: &[Mutation] = &[
     Mutation {
         name: "given-up-for-an-old-token",
         scenario: "member",
-        file: "transport/authentication.rs",
+        file: "transport/unary/authentication.rs",
         old: "refusals == MAX_RENEWALS",
         new: "refusals == MAX_RENEWALS || MUTATED",
     },
@@ -184,7 +184,7 @@ pub const ALL: &[Mutation] = &[
     Mutation {
         name: "idle-client-not-probed",
         scenario: "status",
-        file: "transport/idle_probe.rs",
+        file: "transport/upkeep/idle_probe.rs",
         old: "pick_for_probe()",
         new: "pick_for_probe().filter(|_| !MUTATED)",
     },
@@ -309,14 +309,14 @@ pub const ALL: &[Mutation] = &[
     Mutation {
         name: "misdirected-connection-kept",
         scenario: "addresses",
-        file: "transport/probe.rs",
+        file: "transport/endpoints/probe.rs",
         old: "if result.is_misdirected",
         new: "if result.is_misdirected && !MUTATED",
     },
     Mutation {
         name: "misdirected-connection-kept",
         scenario: "addresses",
-        file: "transport/router.rs",
+        file: "transport/routing/router.rs",
         old: "if class.is_stream() {\n        endpoint.replace",
         new: "if class.is_stream() && !MUTATED {\n        endpoint.replace",
     },
@@ -330,7 +330,7 @@ pub const ALL: &[Mutation] = &[
     Mutation {
         name: "new-leader-ignored",
         scenario: "failover",
-        file: "transport/retry.rs",
+        file: "transport/unary/retry.rs",
         old: "*current > term",
         new: "*current > term && !MUTATED",
     },
@@ -386,7 +386,7 @@ pub const ALL: &[Mutation] = &[
     Mutation {
         name: "other-member-probed-late",
         scenario: "failover",
-        file: "transport/watch_stream.rs",
+        file: "transport/streams/watch_stream.rs",
         old: "pick_for_probe()",
         new: "pick_for_probe().filter(|_| !MUTATED)",
     },
@@ -463,7 +463,7 @@ pub const ALL: &[Mutation] = &[
     Mutation {
         name: "renewals-cancelled",
         scenario: "ordinary",
-        file: "transport/keep_alive_stream.rs",
+        file: "transport/streams/keep_alive_stream.rs",
         old: "if !is_healthy",
         new: "if MUTATED || !is_healthy",
     },
@@ -491,7 +491,7 @@ pub const ALL: &[Mutation] = &[
     Mutation {
         name: "silent-read-left-alone",
         scenario: "member",
-        file: "transport/retry_policy.rs",
+        file: "transport/unary/retry_policy.rs",
         old: "_ if self.in_flight >= MAX_ATTEMPTS",
         new: "_ if self.in_flight > 0 && self.kind.is_read() && MUTATED => RetryDecision::Wait, \
               _ if self.in_flight >= MAX_ATTEMPTS",
@@ -506,7 +506,7 @@ pub const ALL: &[Mutation] = &[
     Mutation {
         name: "slow-login-repeated",
         scenario: "fleet",
-        file: "transport/authentication.rs",
+        file: "transport/unary/authentication.rs",
         old: "CallKind::Login",
         new: "if MUTATED { CallKind::Repeatable } else { CallKind::Login }",
     },
@@ -527,7 +527,7 @@ pub const ALL: &[Mutation] = &[
     Mutation {
         name: "slow-write-repeated",
         scenario: "services",
-        file: "transport/retry_policy.rs",
+        file: "transport/unary/retry_policy.rs",
         old: "!is_overtaken",
         new: "!is_overtaken && !MUTATED",
     },
@@ -555,7 +555,7 @@ pub const ALL: &[Mutation] = &[
     Mutation {
         name: "unanswered-token-kept",
         scenario: "restore",
-        file: "transport/token_upkeep.rs",
+        file: "transport/upkeep/token_upkeep.rs",
         old: "token.raft_index().is_some()",
         new: "token.raft_index().is_some() && !MUTATED",
     },
@@ -597,14 +597,14 @@ pub const ALL: &[Mutation] = &[
     Mutation {
         name: "write-sent-again",
         scenario: "kv",
-        file: "transport/retry_policy.rs",
+        file: "transport/unary/retry_policy.rs",
         old: "_ if self.kind == CallKind::Write",
         new: "_ if self.kind == CallKind::Write && !MUTATED",
     },
     Mutation {
         name: "write-without-a-leader",
         scenario: "failover",
-        file: "transport/retry.rs",
+        file: "transport/unary/retry.rs",
         old: "!method.is_raw",
         new: "!method.is_raw && !MUTATED",
     },

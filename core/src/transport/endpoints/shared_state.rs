@@ -1,0 +1,97 @@
+//! State that all endpoints of a client share.
+
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Arc, Mutex, MutexGuard};
+use std::time::Duration;
+
+use arc_swap::ArcSwapOption;
+use tokio::sync::watch;
+
+use super::health::Health;
+use crate::monitoring::Monitor;
+use crate::sync::locked;
+use crate::time::{SuspendAwareInstant, sleep_until, unix_seconds};
+use crate::transport::identity::our_cluster::OurCluster;
+use crate::transport::token::{TokenVersion, Tokens};
+
+pub(in crate::transport) struct SharedState {
+    pub(in crate::transport) tokens: Arc<Tokens>,
+    /// The cluster that this client uses. It admits only connections that reach that cluster.
+    pub(in crate::transport) cluster: OurCluster,
+    /// The key that health probes read.
+    pub(in crate::transport) probe_key: Vec<u8>,
+    /// A key that the user is known to be allowed to read, for routine checks.
+    pub(in crate::transport) readable_key: ArcSwapOption<Vec<u8>>,
+    /// The raft term in the last response, which grows with each new leader. Not the highest: a restore resets it.
+    pub(in crate::transport) term: watch::Sender<u64>,
+    health: Mutex<Health>,
+    /// When the first endpoint became healthy, or the last one ceased to be; in seconds since 1970.
+    connected_since: AtomicU64,
+    pub(in crate::transport) monitor: Monitor,
+    /// Incremented after each probe.
+    pub(in crate::transport) finished_probes: watch::Sender<u64>,
+    /// The auth token of the last `Client::raw()` request that was refused because of its token.
+    pub(in crate::transport) refused_raw_token: watch::Sender<Option<TokenVersion>>,
+}
+
+impl SharedState {
+    pub(in crate::transport) fn new(tokens: Arc<Tokens>, probe_key: Vec<u8>, dial_timeout: Duration) -> Arc<Self> {
+        Arc::new(Self {
+            tokens,
+            cluster: OurCluster::new(dial_timeout),
+            probe_key,
+            readable_key: ArcSwapOption::empty(),
+            term: watch::Sender::new(0),
+            health: Mutex::default(),
+            connected_since: AtomicU64::new(unix_seconds()),
+            monitor: Monitor::default(),
+            finished_probes: watch::Sender::new(0),
+            refused_raw_token: watch::Sender::new(None),
+        })
+    }
+
+    /// Changes of an endpoint's state go through [`update_health`](Self::update_health) instead.
+    pub(in crate::transport) fn health(&self) -> MutexGuard<'_, Health> {
+        locked(&self.health)
+    }
+
+    /// Runs `update`, and notes the time if the client becomes connected or disconnected.
+    pub(in crate::transport) fn update_health<T>(&self, update: impl FnOnce(&mut Health) -> T) -> T {
+        let mut health = self.health();
+        let was_connected = health.is_connected();
+        let result = update(&mut health);
+        if health.is_connected() != was_connected {
+            self.connected_since.store(unix_seconds(), Ordering::Relaxed);
+        }
+        result
+    }
+
+    /// Waits until the time that `due` returns, which is asked again after each probe.
+    pub(in crate::transport) async fn wait_for_health(&self, mut due: impl FnMut(&mut Health) -> SuspendAwareInstant) {
+        let mut probes = self.finished_probes.subscribe();
+        loop {
+            let at = due(&mut self.health());
+            if at <= SuspendAwareInstant::now() {
+                return;
+            }
+            tokio::select! {
+                () = sleep_until(at), if at != SuspendAwareInstant::NEVER => {}
+                // Never fails: `self` owns the sender.
+                _ = probes.changed() => {}
+            }
+        }
+    }
+
+    /// Waits for a probe after which `condition` holds, unless it does already.
+    pub(in crate::transport) async fn wait_until_health(&self, condition: impl Fn(&Health) -> bool) {
+        let due = |health: &mut Health| {
+            if condition(health) { SuspendAwareInstant::ZERO } else { SuspendAwareInstant::NEVER }
+        };
+        self.wait_for_health(due).await;
+    }
+
+    /// Whether an endpoint is healthy, and when that last changed.
+    pub(in crate::transport) fn connected_and_changed_at(&self) -> (bool, u64) {
+        (self.health().is_connected(), self.connected_since.load(Ordering::Relaxed))
+    }
+}
