@@ -1,4 +1,7 @@
 //! The client: its connections to etcd and its background tasks.
+//!
+//! Its folder has what several capabilities build on a client: the cache, views and publications. It may use
+//! `coordination` and the layers below that, but no capability.
 
 use std::collections::BTreeSet;
 use std::fmt;
@@ -7,23 +10,26 @@ use std::time::Duration;
 
 use zeroize::Zeroizing;
 
-use crate::cache::Cache;
-use crate::client_config::ClientConfig;
-use crate::error::{Error, ErrorKind, Result};
-use crate::key_parts::KeyParts;
-use crate::keyspace::Keyspace;
-use crate::kv_client::{GetBatcher, KvClient, Range};
-use crate::lease_client::LeaseClient;
-use crate::lock_queue::ContenderQueue;
-use crate::lock_session::Sessions;
-use crate::publisher::Publishers;
-use crate::sync::locked;
-use crate::tasks::Tasks;
-use crate::time::Deadline;
+use crate::base::client_config::ClientConfig;
+use crate::base::error::{Error, ErrorKind, Result};
+use crate::base::key_parts::KeyParts;
+use crate::base::keyspace::Keyspace;
+use crate::base::sync::locked;
+use crate::base::tasks::Tasks;
+use crate::base::time::Deadline;
+use crate::client::cache::Cache;
+use crate::coordination::lock_queue::ContenderQueue;
+use crate::coordination::lock_session::Sessions;
+use crate::coordination::publisher::Publishers;
+use crate::protocol::kv_client::{GetBatcher, KvClient, Range};
+use crate::protocol::lease_client::LeaseClient;
+use crate::protocol::watch::Watches;
 use crate::transport::Transport;
-use crate::watch::Watches;
 
+pub(crate) mod cache;
 mod client_status;
+pub(crate) mod publication;
+pub(crate) mod view;
 
 /// How long closing may take. Releasing what is held takes one request; an unavailable etcd must not keep a program
 /// from exiting.

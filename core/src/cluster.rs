@@ -1,16 +1,17 @@
 //! The cluster itself: its members and their status, its revision, and compaction.
 
 mod member;
+mod raw_call;
 
 use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 
 pub use self::member::{Member, MemberStatus};
+use crate::base::error::{Error, ErrorKind, Result};
 use crate::client::Client;
-use crate::error::{Error, ErrorKind, Result};
-use crate::kv_client::{KvClient, Range};
+use crate::protocol::kv_client::{KvClient, Range};
 use crate::transport::CallKind;
-use crate::wire::{CompactionRequest, MemberListRequest};
+use crate::transport::wire::{CompactionRequest, MemberListRequest};
 
 /// Reads the members of the cluster, their status and the current revision, and compacts the history. For the rest of
 /// etcd's API, use [`Client::raw_call`].

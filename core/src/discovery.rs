@@ -27,13 +27,13 @@ use std::sync::Arc;
 
 use tracing::Instrument;
 
+use crate::base::descriptor::{Descriptor, ServiceEntry};
+use crate::base::error::{Error, Result};
+use crate::base::keyspace;
+use crate::base::monitoring::operation_span;
+use crate::base::time::SuspendAwareInstant;
 use crate::client::Client;
-use crate::descriptor::{Descriptor, ServiceEntry};
-use crate::error::{Error, Result};
-use crate::keyspace;
-use crate::kv_client::{KeyValue, Range};
-use crate::monitoring::operation_span;
-use crate::time::SuspendAwareInstant;
+use crate::protocol::kv_client::{KeyValue, Range};
 
 mod cached_instances;
 mod candidates;

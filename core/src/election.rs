@@ -20,13 +20,13 @@
 
 use std::time::Duration;
 
+use crate::base::error::{Error, Result};
+use crate::base::keyspace;
+use crate::base::monitoring::StatusEntryKind;
+use crate::base::time::Deadline;
 use crate::client::Client;
-use crate::error::{Error, Result};
-use crate::keyspace;
-use crate::lease_client::Ttl;
-use crate::lock_queue::{AcquireRequest, LockMode};
-use crate::monitoring::StatusEntryKind;
-use crate::time::Deadline;
+use crate::coordination::lock_queue::{AcquireRequest, LockMode};
+use crate::protocol::lease_client::Ttl;
 
 mod candidacy;
 mod leader;

@@ -1,8 +1,9 @@
 //! The targets of `cargo xtask fuzz`: the parsers of this crate. A target takes any bytes, and panics if a promise does
 //! not hold for them.
 
-use crate::descriptor::Descriptor;
-use crate::{cache, config, lock};
+use crate::base::descriptor::Descriptor;
+use crate::client::cache;
+use crate::{config, lock};
 
 /// A fuzz target.
 pub struct Target {

@@ -23,11 +23,11 @@
 
 use std::time::Duration;
 
+use crate::base::error::{Error, ErrorKind, Result, printable};
 use crate::client::Client;
-use crate::error::{Error, ErrorKind, Result, printable};
-use crate::kv_client::with_denied_range;
-pub use crate::kv_client::{KeyValue, Listing, PutOptions, PutResult};
-use crate::kv_client::{KvClient, Range, Txn, TxnResult};
+use crate::protocol::kv_client::with_denied_range;
+pub use crate::protocol::kv_client::{KeyValue, Listing, PutOptions, PutResult};
+use crate::protocol::kv_client::{KvClient, Range, Txn, TxnResult};
 use crate::transport::CallKind;
 
 mod kv_view;
@@ -38,7 +38,7 @@ mod publish;
 pub use self::kv_view::{KvView, KvViewChanges};
 pub use self::kv_watch::{Change, KvWatch, WatchOptions, WatchUpdate};
 pub use self::publish::PublishOptions;
-pub use crate::publication::Publication;
+pub use crate::client::publication::Publication;
 
 /// Reads and writes keys: get, list, put, delete, transactions, watches. A handle that is cheap to clone and keeps its
 /// client alive.

@@ -7,12 +7,12 @@ use std::time::Duration;
 use tokio::sync::{OnceCell, watch};
 use tokio_util::sync::CancellationToken;
 
+use crate::base::error::{Error, ErrorKind, Result};
+use crate::base::loss_reason::LossReason;
+use crate::base::monitoring::{StatusEntryKind, StatusGuard};
+use crate::base::time::Deadline;
 use crate::client::Client;
-use crate::error::{Error, ErrorKind, Result};
-use crate::lease_client::{self, LeaseEnd, LeasePurpose, Ttl};
-use crate::loss_reason::LossReason;
-use crate::monitoring::{StatusEntryKind, StatusGuard};
-use crate::time::Deadline;
+use crate::protocol::lease_client::{self, LeaseEnd, LeasePurpose, Ttl};
 
 mod by_id;
 

@@ -57,88 +57,65 @@
 // The simulation tests replace the socket.
 #![cfg_attr(simulation, allow(dead_code, unused_imports))]
 
-#[doc(hidden)]
-pub mod blocking;
 // The bridge (shared by the C and Python bindings) needs libc for foreign threads, forks and signals.
+mod base;
 #[cfg(feature = "bridge")]
 #[doc(hidden)]
 #[allow(unsafe_code)]
 pub mod bridge;
-mod cache;
 mod client;
-mod client_config;
 mod cluster;
-mod concurrency_limit;
 pub mod config;
-mod descriptor;
+mod coordination;
 pub mod discovery;
-mod duration;
 pub mod election;
-mod error;
-mod event_stream;
 #[cfg(any(test, feature = "fuzz"))]
 #[doc(hidden)]
 pub mod fuzz;
-#[cfg(feature = "tls")]
-#[doc(hidden)]
-pub mod https;
-mod key_parts;
-mod keyspace;
 pub mod kv;
-mod kv_client;
 mod lease;
-mod lease_client;
 pub mod lock;
 #[doc(hidden)]
 pub mod lock_like;
-mod lock_queue;
-mod lock_session;
-mod loss_reason;
-mod monitoring;
-mod publication;
-mod publisher;
-mod raw_call;
+mod protocol;
 pub mod registry;
-mod secrets;
-#[cfg(simulation)]
-#[doc(hidden)]
-pub mod simulation;
-mod sync;
-mod tasks;
-// Reads CLOCK_BOOTTIME, which takes a call into libc.
-#[allow(unsafe_code)]
-mod time;
 mod transport;
-mod view;
-mod watch;
-mod wire;
 
+pub use base::client_config::{ClientConfig, Pem, TlsConfig};
+pub use base::descriptor::Descriptor;
+pub use base::error::{Error, ErrorKind, Result};
+pub use base::event_stream::EventStream;
+pub use base::key_parts::KeyParts;
+pub use base::loss_reason::LossReason;
+pub use base::monitoring::{ClientStatus, EndpointStatus, HoldingStatus, LastError};
 pub use client::Client;
-pub use client_config::{ClientConfig, Pem, TlsConfig};
 pub use cluster::{Cluster, Member, MemberStatus};
 pub use config::Manager as ConfigManager;
 pub use config::{ConfigChange, ConfigSourceOptions, ConfigWatch, Document, ManagerChanges};
 pub use config::{EtcdSource, FileSource, Source, SourceWatch};
-pub use descriptor::Descriptor;
+pub use coordination::lock_queue::{Contender, ContenderKind};
 pub use discovery::{Instances, PickOptions, Problem, ServiceView, ViewChanges, ViewOptions};
 pub use discovery::{ServiceCall, ServiceEvent, ServiceEventKind, ServiceWatch};
 pub use election::{Candidacy, CandidacyState, Leader, Leadership, Observation};
-pub use error::{Error, ErrorKind, Result};
 pub use etcd_client;
-pub use event_stream::EventStream;
-pub use key_parts::KeyParts;
 pub use kv::{Change, KeyValue, Kv, KvWatch, Listing, PutOptions, PutResult, WatchOptions, WatchUpdate};
 pub use kv::{KvView, KvViewChanges, Publication, PublishOptions};
-pub use kv_client::{Cmp, Compare, Guard, Op, OpResult, Order, Range, SortBy, Txn, TxnResult};
 pub use lease::{Lease, LeaseInfo, Leases};
 pub use lock::job::{Job, JobState, OnceOptions, Run};
 pub use lock::{Lock, LockOptions};
-pub use lock_queue::{Contender, ContenderKind};
-pub use loss_reason::LossReason;
-pub use monitoring::{ClientStatus, EndpointStatus, HoldingStatus, LastError};
+pub use protocol::kv_client::{Cmp, Compare, Guard, Op, OpResult, Order, Range, SortBy, Txn, TxnResult};
 pub use registry::{DescriptorUpdate, HealthCheck, RegisterOptions};
 pub use registry::{Registration, RegistrationChanges, RegistrationState};
 pub use transport::known_server_problem;
+
+#[doc(hidden)]
+pub use base::blocking;
+#[cfg(simulation)]
+#[doc(hidden)]
+pub use base::simulation;
+#[cfg(feature = "tls")]
+#[doc(hidden)]
+pub use transport::https;
 
 /// Compiles the programs in the documents as doctests. Not part of this documentation.
 #[cfg(doctest)]

@@ -16,15 +16,15 @@
 use std::fmt;
 use std::time::Duration;
 
+use crate::base::error::Result;
+use crate::base::keyspace;
+use crate::base::loss_reason::LossReason;
+use crate::base::monitoring::StatusEntryKind;
+use crate::base::time::Deadline;
 use crate::client::Client;
-use crate::error::Result;
-use crate::keyspace;
-use crate::kv_client::{Guard, PutOptions};
-use crate::lease_client::Ttl;
-use crate::lock_queue::{AcquireRequest, LockMode, Owner};
-use crate::loss_reason::LossReason;
-use crate::monitoring::StatusEntryKind;
-use crate::time::Deadline;
+use crate::coordination::lock_queue::{AcquireRequest, LockMode, Owner};
+use crate::protocol::kv_client::{Guard, PutOptions};
+use crate::protocol::lease_client::Ttl;
 
 mod contenders;
 pub mod job;

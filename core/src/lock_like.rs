@@ -3,12 +3,12 @@
 
 use std::time::Duration;
 
+use crate::base::error::Result;
+use crate::base::loss_reason::LossReason;
 use crate::election::Leadership;
-use crate::error::Result;
-use crate::kv_client::PutOptions;
 use crate::lease::Lease;
 use crate::lock::Lock;
-use crate::loss_reason::LossReason;
+use crate::protocol::kv_client::PutOptions;
 
 /// Something that is held until it is released or lost: a lock, a leadership or a lease.
 pub trait Losable: Send + Sync + 'static {

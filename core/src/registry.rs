@@ -17,13 +17,13 @@ use std::fmt;
 use std::time::Duration;
 
 pub use self::health_check::HealthCheck;
+use crate::base::descriptor::Descriptor;
+use crate::base::error::Result;
 use crate::client::Client;
-use crate::descriptor::Descriptor;
-use crate::error::Result;
-use crate::lease_client::Ttl;
-use crate::publication::Publication;
-use crate::publisher::{KeyKind, PublishSpec, WriteFuture};
-pub use crate::publisher::{RegistrationChanges, RegistrationState};
+use crate::client::publication::Publication;
+use crate::coordination::publisher::{KeyKind, PublishSpec, WriteFuture};
+pub use crate::coordination::publisher::{RegistrationChanges, RegistrationState};
+use crate::protocol::lease_client::Ttl;
 
 mod health_check;
 

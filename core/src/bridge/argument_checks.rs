@@ -4,13 +4,13 @@
 
 use std::time::Duration;
 
+use crate::base::descriptor::Descriptor;
+use crate::base::error::Result;
 use crate::client::Client;
-use crate::descriptor::Descriptor;
 use crate::discovery::Instances;
 use crate::election::Leadership;
-use crate::error::Result;
 use crate::kv::{Kv, Publication, PublishOptions};
-use crate::kv_client::{self, Range, Txn};
+use crate::protocol::kv_client::{self, Range, Txn};
 use crate::registry::{DescriptorUpdate, HealthCheck, RegisterOptions, Registration};
 
 /// Returns the range if it is valid.

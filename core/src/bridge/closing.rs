@@ -3,9 +3,9 @@
 use std::time::Duration;
 
 use crate::client::Client;
+use crate::coordination::lock_session::{Runner, WorkGuard};
 use crate::election::Leadership;
 use crate::lock::Lock;
-use crate::lock_session::{Runner, WorkGuard};
 
 /// A lock or leadership under which the application works.
 pub trait WorkOwner {

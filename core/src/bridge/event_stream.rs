@@ -18,8 +18,8 @@ use tokio::sync::Notify;
 
 use super::panic_guard::panic_to_error;
 use super::runtime::Runtime;
-use crate::error::Result;
-use crate::sync::locked;
+use crate::base::error::Result;
+use crate::base::sync::locked;
 
 /// Turns a source with a `next` method into a stream. It continues after errors, except those that end the source:
 /// Closed, and the Compacted of a lossless watch.

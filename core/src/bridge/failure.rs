@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use crate::error::{Error, ErrorKind};
+use crate::base::error::{Error, ErrorKind};
 
 /// Adds the key to the error, unless the error already has one or the key is empty. An operation that was cancelled or
 /// timed out in the bridge (the layer that the C library and the Python package share) does not know its key.

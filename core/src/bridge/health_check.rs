@@ -3,7 +3,7 @@
 use futures_util::{Stream, stream};
 use tokio::sync::{mpsc, oneshot};
 
-use crate::error::Result;
+use crate::base::error::Result;
 use crate::registry::HealthCheck;
 
 /// A request to run one check.

@@ -3,11 +3,11 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use crate::base::error::Result;
 use crate::client::Client;
-use crate::error::Result;
+use crate::coordination::lock_queue::Contender;
 use crate::lock::job::{Job, OnceOptions, Run};
 use crate::lock::{Lock, LockOptions};
-use crate::lock_queue::Contender;
 
 /// [`Client::lock_with`]. Arguments are checked now; the future does the rest.
 ///
@@ -31,7 +31,7 @@ pub fn checked_contenders(
     name: &str,
 ) -> Result<impl Future<Output = Result<Vec<Contender>>> + Send + 'static + use<>> {
     let op = "contenders.list";
-    let (client, name) = (client.clone(), crate::keyspace::check_name(op, "name", name)?.to_owned());
+    let (client, name) = (client.clone(), crate::base::keyspace::check_name(op, "name", name)?.to_owned());
     client.check_open(op)?;
     Ok(async move { client.contenders(&name).await })
 }

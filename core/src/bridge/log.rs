@@ -15,7 +15,7 @@ use tracing::{Event, Level, Metadata};
 use super::per_process::PerProcess;
 use super::queue::RingBuffer;
 
-use crate::sync::locked;
+use crate::base::sync::locked;
 
 /// How many records are kept for a slow listener before the oldest are dropped.
 const CAPACITY: usize = 1024;

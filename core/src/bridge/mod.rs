@@ -38,7 +38,7 @@ mod runtime;
 mod signal_mask;
 mod thread_sanitizer;
 
-pub use crate::lock_session::WorkGuard;
+pub use crate::coordination::lock_session::WorkGuard;
 pub use argument_checks::{
     check_key, check_lease, checked_campaign, checked_discover, checked_range, checked_register, checked_services,
     checked_txn, checked_update, start_set_paused,
@@ -65,7 +65,7 @@ pub use thread_sanitizer::{happens_after, happens_before};
 /// Sets the name by which reports and the owners of locks list this program, in place of that of its interpreter. Only
 /// the first call has an effect.
 pub fn set_program_name(name: String) {
-    crate::lock_session::Process::set_program_name(name);
+    crate::coordination::lock_session::Process::set_program_name(name);
 }
 
 /// Call this before a client is closed because its program ends with an error. The reports of its configuration
@@ -93,8 +93,9 @@ pub fn call_or_explain(
     view: &crate::ServiceView,
     options: &crate::PickOptions<'_>,
 ) -> Result<crate::ServiceCall, String> {
-    let explain =
-        |gap: Option<crate::view::Gap>| gap.map_or("there is no instance to call".into(), |gap| gap.description);
+    let explain = |gap: Option<crate::client::view::Gap>| {
+        gap.map_or("there is no instance to call".into(), |gap| gap.description)
+    };
     view.call_or_gap(options).map_err(explain)
 }
 

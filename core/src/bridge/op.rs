@@ -10,9 +10,9 @@ use tokio_util::sync::CancellationToken;
 
 use super::panic_guard::{panic_for_a_test, panic_to_error};
 use super::runtime::{Runtime, Work};
-use crate::error::{Error, ErrorKind, Result};
-use crate::sync::locked;
-use crate::time::Deadline;
+use crate::base::error::{Error, ErrorKind, Result};
+use crate::base::sync::locked;
+use crate::base::time::Deadline;
 
 /// The timeout of an operation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -6,7 +6,7 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::LazyLock;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use crate::error::{Error, ErrorKind, Result, panic_message};
+use crate::base::error::{Error, ErrorKind, Result, panic_message};
 
 /// Runs `work` and turns a panic into an `Internal` error with the panic's message. Data that a panic left incomplete
 /// is not used again, because entry points keep no state between calls. If the thread is cancelled meanwhile

@@ -7,7 +7,7 @@ use std::collections::VecDeque;
 use std::sync::{Condvar, Mutex};
 use std::time::Duration;
 
-use crate::sync::locked;
+use crate::base::sync::locked;
 
 /// The completions for one dispatcher.
 #[derive(Debug)]

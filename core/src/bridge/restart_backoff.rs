@@ -3,7 +3,7 @@
 
 use std::time::Duration;
 
-use crate::time::{Backoff, Deadline};
+use crate::base::time::{Backoff, Deadline};
 
 /// Pauses after short runs, each twice as long as the one before. A long run is followed by no pause and resets the
 /// backoff.

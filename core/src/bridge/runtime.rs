@@ -20,12 +20,12 @@ use tokio_util::sync::{CancellationToken, DropGuard};
 
 use super::per_process::PerProcess;
 use super::signal_mask::{BlockedSignals, allow_signals, spawn_thread_without_signals};
-use crate::blocking;
+use crate::base::blocking;
+use crate::base::client_config::ClientConfig;
+use crate::base::error::{Error, ErrorKind, Result};
+use crate::base::sync::locked;
+use crate::base::time::Deadline;
 use crate::client::Client;
-use crate::client_config::ClientConfig;
-use crate::error::{Error, ErrorKind, Result};
-use crate::sync::locked;
-use crate::time::Deadline;
 
 mod driver;
 mod stack;

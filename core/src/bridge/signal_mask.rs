@@ -13,7 +13,7 @@ use std::{io, ptr, thread};
 use tokio::runtime::Handle;
 
 use super::per_process::PerProcess;
-use crate::sync::locked;
+use crate::base::sync::locked;
 
 /// The stack size of the library's threads. It equals that of a typical main thread, because callbacks run on them.
 const STACK_SIZE: usize = 8 << 20;

@@ -4,9 +4,9 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::{Duration, Instant};
 
 use super::*;
+use crate::base::client_config::ClientConfig;
+use crate::base::error::{Error, ErrorKind};
 use crate::client::Client;
-use crate::client_config::ClientConfig;
-use crate::error::{Error, ErrorKind};
 
 fn runtime() -> Runtime {
     Runtime::shared("test").expect("a thread")

@@ -1,7 +1,7 @@
 //! The state of a client and its metrics.
 
 use super::Client;
-use crate::monitoring::{ClientStatus, LastError, Monitor, StatusEntryKind};
+use crate::base::monitoring::{ClientStatus, LastError, Monitor, StatusEntryKind};
 
 impl Client {
     /// The state of the client: its connection, the last error, and what it holds. Sends no request.

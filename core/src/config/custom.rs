@@ -17,9 +17,9 @@ use super::json;
 use super::raw_value::{RawMap, RawValue};
 use super::source::{ConfigChange, PendingLoad, Source, SourceWatch, changed_paths};
 use super::value::Map;
-use crate::error::{Error, ErrorKind, Result};
-use crate::sync::locked;
-use crate::time::{Backoff, Deadline};
+use crate::base::error::{Error, ErrorKind, Result};
+use crate::base::sync::locked;
+use crate::base::time::{Backoff, Deadline};
 
 /// How long a request may take by default. A program must be able to start while an overlay (a read-only source
 /// merged on top of the main one) hangs.

@@ -13,7 +13,7 @@ use super::raw_value::{RawMap, RawValue};
 use super::report::Stamp;
 use super::value::{Map, Value};
 use super::{de, json, ser, yaml};
-use crate::error::{Error, ErrorKind, Result};
+use crate::base::error::{Error, ErrorKind, Result};
 
 const OP: &str = "config.document";
 

@@ -9,7 +9,7 @@ use super::change::{Change, difference, set};
 use super::declared_names::Names;
 use super::path::{KeyIndex, Path, value_at};
 use super::value::{Map, Value};
-use crate::error::{Error, ErrorKind, Result};
+use crate::base::error::{Error, ErrorKind, Result};
 
 pub(super) const OP: &str = "config.write";
 

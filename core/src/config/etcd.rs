@@ -25,12 +25,12 @@ use super::document::Document;
 use super::patch::Patch;
 use super::report::Reporter;
 use super::source::{Approval, Source, SourceWatch, name_or_default};
-use crate::cache::{CacheFallback, Cached, ResponseOrCached};
+use crate::base::error::{Error, ErrorKind, Result};
+use crate::base::keyspace;
+use crate::base::time::{Deadline, SuspendAwareInstant};
 use crate::client::Client;
-use crate::error::{Error, ErrorKind, Result};
-use crate::keyspace;
-use crate::kv_client::{KvClient, Range};
-use crate::time::{Deadline, SuspendAwareInstant};
+use crate::client::cache::{CacheFallback, Cached, ResponseOrCached};
+use crate::protocol::kv_client::{KvClient, Range};
 
 mod config_watch;
 mod edits;

@@ -29,9 +29,9 @@ use super::document::Document;
 use super::patch::Patch;
 use super::source::{Source, SourceWatch, name_or_default};
 use super::yaml;
-use crate::blocking;
-use crate::error::{Error, ErrorKind, Result};
-use crate::sync::locked;
+use crate::base::blocking;
+use crate::base::error::{Error, ErrorKind, Result};
+use crate::base::sync::locked;
 
 const LOAD: &str = "config.load";
 const SAVE: &str = "config.save";

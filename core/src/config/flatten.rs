@@ -12,7 +12,7 @@ use super::letter_case::lower;
 use super::path::{Path, value_at};
 use super::raw_value::{RawMap, RawValue};
 use super::value::{Map, Value};
-use crate::error::{Error, ErrorKind, Result};
+use crate::base::error::{Error, ErrorKind, Result};
 
 /// How deep maps and lists may be nested, in a document and in a YAML text.
 pub(crate) const MAX_DEPTH: usize = 64;

@@ -7,7 +7,7 @@ use super::letter_case::Matching;
 use super::path::Path;
 use super::value::Value;
 use super::yaml::edit_document;
-use crate::duration::{format_duration, parse_duration};
+use crate::base::duration::{format_duration, parse_duration};
 
 /// The text before the first NUL, its document, and the text after the NUL.
 fn split(input: &[u8]) -> Option<(&str, Document, &str)> {

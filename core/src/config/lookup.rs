@@ -8,7 +8,7 @@ use super::letter_case::Matching;
 use super::path::Path;
 use super::raw_value::{RawMap, RawValue};
 use super::value::Value;
-use crate::error::{Error, ErrorKind, Result};
+use crate::base::error::{Error, ErrorKind, Result};
 
 const OP: &str = "config.get";
 

@@ -63,7 +63,7 @@ use serde::de::DeserializeOwned;
 use self::typed_engine::{TypedEngine, Validator};
 use self::typed_value::Defaults;
 use super::ser::ToValue;
-use crate::error::{Error, Result};
+use crate::base::error::{Error, Result};
 
 pub use self::assignment::Assignment;
 pub use self::builder::{Ready, Unread};

@@ -81,7 +81,7 @@ pub mod engine {
     pub use super::raw_value::{RawMap, RawValue, Variant};
     pub use super::report::{Outcome, Renewals, Report, ReportState, Reporter, Rollout, Target};
     pub use super::source::PendingLoad;
-    pub use crate::duration::{format_duration, parse_duration};
-    pub use crate::secrets::{contains_password, contains_pem_key, is_secret_name, may_be_secret};
-    pub use crate::watch::Staleness;
+    pub use crate::base::duration::{format_duration, parse_duration};
+    pub use crate::base::secrets::{contains_password, contains_pem_key, is_secret_name, may_be_secret};
+    pub use crate::protocol::watch::Staleness;
 }

@@ -10,7 +10,7 @@ use super::letter_case::{Matching, NameRule, lower, resolve_key};
 use super::path::{Node, Path, Step, index, value_at};
 use super::raw_value::{Entries, RawMap, RawValue};
 use super::value::Value;
-use crate::error::{Error, ErrorKind, Result};
+use crate::base::error::{Error, ErrorKind, Result};
 
 /// What a manager changes in its base.
 #[derive(Clone, Debug)]

@@ -8,8 +8,8 @@ use futures_util::future::BoxFuture;
 use serde::{Deserialize, Serialize};
 use siphasher::sip128::SipHasher13;
 
-use crate::kv_client::KeyValue;
-use crate::lock_session::Process;
+use crate::coordination::lock_session::Process;
+use crate::protocol::kv_client::KeyValue;
 
 mod renewals;
 mod rollout;

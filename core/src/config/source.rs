@@ -9,11 +9,11 @@ use super::document::Document;
 use super::patch::Patch;
 use super::report::Reporter;
 use super::value::Map;
-use crate::error::{Error, ErrorKind, Result};
-use crate::event_stream::EventStream;
-use crate::sync::locked;
-use crate::time::SuspendAwareInstant;
-use crate::watch::Staleness;
+use crate::base::error::{Error, ErrorKind, Result};
+use crate::base::event_stream::EventStream;
+use crate::base::sync::locked;
+use crate::base::time::SuspendAwareInstant;
+use crate::protocol::watch::Staleness;
 
 /// Caches a document for the next start of the program.
 pub(super) type Approval = Box<dyn FnOnce() + Send>;

@@ -4,13 +4,13 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use super::listed_instance::ListedInstance;
-use crate::cache::{CacheFallback, CachedRange, LazySnapshot, ResponseStamp};
+use crate::base::descriptor::Descriptor;
+use crate::base::error::Error;
+use crate::base::keyspace::Keyspace;
+use crate::base::time::SuspendAwareInstant;
 use crate::client::Client;
-use crate::descriptor::Descriptor;
-use crate::error::Error;
-use crate::keyspace::Keyspace;
-use crate::kv_client::{KeyValue, Snapshot};
-use crate::time::SuspendAwareInstant;
+use crate::client::cache::{CacheFallback, CachedRange, LazySnapshot, ResponseStamp};
+use crate::protocol::kv_client::{KeyValue, Snapshot};
 
 /// The last known instances of one service. Does not keep the client alive.
 pub(super) struct CachedInstances {

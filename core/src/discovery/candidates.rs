@@ -10,8 +10,8 @@ use siphasher::sip::SipHasher13;
 
 use super::listed_instance::ListedInstance;
 use super::round_robin::{self, GOLDEN_RATIO, RoundRobin};
-use crate::descriptor::Descriptor;
-use crate::time::SuspendAwareInstant;
+use crate::base::descriptor::Descriptor;
+use crate::base::time::SuspendAwareInstant;
 
 /// How often a weighted pick draws an avoided instance before it looks at all instances.
 const MAX_DRAWS: usize = 32;

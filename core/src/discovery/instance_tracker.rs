@@ -5,10 +5,10 @@ use std::sync::Arc;
 
 use super::listed_instance::ListedInstance;
 use super::service_event::{ServiceEvent, ServiceEventKind};
-use crate::descriptor::{Descriptor, ServiceEntry};
-use crate::keyspace::Keyspace;
-use crate::kv_client::KeyValue;
-use crate::watch::{Change, Update};
+use crate::base::descriptor::{Descriptor, ServiceEntry};
+use crate::base::keyspace::Keyspace;
+use crate::protocol::kv_client::KeyValue;
+use crate::protocol::watch::{Change, Update};
 
 /// The instances of one service, as of the last event.
 #[derive(Debug)]

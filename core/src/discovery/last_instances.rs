@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use super::listed_instance::ListedInstance;
-use crate::time::SuspendAwareInstant;
+use crate::base::time::SuspendAwareInstant;
 
 /// Instances that lose their connection to etcd together leave the list one after another, as their leases expire.
 /// Those that were removed within this time are kept together.

@@ -5,8 +5,8 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
-use crate::descriptor::Descriptor;
-use crate::time::SuspendAwareInstant;
+use crate::base::descriptor::Descriptor;
+use crate::base::time::SuspendAwareInstant;
 
 /// How long an instance is avoided after a failure. A dead instance is listed for up to its TTL, 15 s by default, and
 /// by then it is gone.

@@ -10,8 +10,8 @@ use std::sync::{Arc, PoisonError, RwLock};
 use super::candidates::Candidates;
 use super::listed_instance::ListedInstance;
 use super::round_robin::RoundRobin;
-use crate::descriptor::Descriptor;
-use crate::time::SuspendAwareInstant;
+use crate::base::descriptor::Descriptor;
+use crate::base::time::SuspendAwareInstant;
 
 /// How [`ServiceView::pick_with`](super::ServiceView::pick_with) chooses an instance. The default chooses as
 /// [`ServiceView::pick`](super::ServiceView::pick) does.

@@ -3,8 +3,8 @@
 use std::sync::Arc;
 
 use super::listed_instance::{Health, ListedInstance};
-use crate::descriptor::Descriptor;
-use crate::time::SuspendAwareInstant;
+use crate::base::descriptor::Descriptor;
+use crate::base::time::SuspendAwareInstant;
 
 /// A call of one instance, from [`ServiceView::call`](super::ServiceView::call). Report its result with
 /// [`succeeded`](Self::succeeded) or [`failed`](Self::failed). Dropping it reports nothing.

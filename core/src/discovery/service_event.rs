@@ -1,6 +1,6 @@
 //! The changes of a service.
 
-use crate::descriptor::Descriptor;
+use crate::base::descriptor::Descriptor;
 
 /// What happened to an instance. The numeric values never change.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]

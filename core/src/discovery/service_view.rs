@@ -14,14 +14,14 @@ use super::pick::{PickOptions, Picker};
 use super::service_call::{ServiceCall, log_failure, log_recovery};
 use super::service_range;
 use super::view_state::{ViewState, ViewUpdater};
+use crate::base::descriptor::Descriptor;
+use crate::base::error::Result;
+use crate::base::event_stream::EventStream;
+use crate::base::keyspace;
+use crate::base::time::{self, SuspendAwareInstant};
 use crate::client::Client;
-use crate::descriptor::Descriptor;
-use crate::error::Result;
-use crate::event_stream::EventStream;
-use crate::keyspace;
-use crate::time::{self, SuspendAwareInstant};
-use crate::view::{self, ChangeCursor, Gap, Reader, Writer};
-use crate::watch::Update;
+use crate::client::view::{self, ChangeCursor, Gap, Reader, Writer};
+use crate::protocol::watch::Update;
 
 const OP: &str = "discovery.view";
 

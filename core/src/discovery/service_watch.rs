@@ -5,11 +5,11 @@ use std::collections::VecDeque;
 use super::instance_tracker::InstanceTracker;
 use super::service_event::ServiceEvent;
 use super::service_range;
+use crate::base::error::Result;
+use crate::base::event_stream::EventStream;
+use crate::base::keyspace;
 use crate::client::Client;
-use crate::error::Result;
-use crate::event_stream::EventStream;
-use crate::keyspace;
-use crate::watch::{Delivery, Watch};
+use crate::protocol::watch::{Delivery, Watch};
 
 const OP: &str = "discovery.watch";
 

@@ -5,10 +5,10 @@ use std::sync::Arc;
 use super::instance_tracker::InstanceTracker;
 use super::last_instances::LastInstances;
 use super::listed_instance::ListedInstance;
-use crate::error::Result;
-use crate::time::SuspendAwareInstant;
-use crate::view::{Content, Progress};
-use crate::watch::Update;
+use crate::base::error::Result;
+use crate::base::time::SuspendAwareInstant;
+use crate::client::view::{Content, Progress};
+use crate::protocol::watch::Update;
 
 /// The state that the readers of a view see. Cheap to clone.
 #[derive(Clone, Debug, Default)]

@@ -9,11 +9,11 @@ use tokio_util::sync::CancellationToken;
 
 use self::status::{Changes, Status};
 use super::{Candidate, Leadership, MAX_PAUSE, MIN_PAUSE};
+use crate::base::error::{Error, ErrorKind, Result};
+use crate::base::event_stream::EventStream;
+use crate::base::time::Backoff;
 use crate::client::Client;
-use crate::error::{Error, ErrorKind, Result};
-use crate::event_stream::EventStream;
-use crate::lock_queue::Withdrawal;
-use crate::time::Backoff;
+use crate::coordination::lock_queue::Withdrawal;
 
 mod status;
 

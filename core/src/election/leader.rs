@@ -1,8 +1,8 @@
 //! Reads the current leader. Any client can do this.
 
+use crate::base::error::{Error, ErrorKind, Result};
 use crate::client::Client;
-use crate::error::{Error, ErrorKind, Result};
-use crate::kv_client::KeyValue;
+use crate::protocol::kv_client::KeyValue;
 
 /// The current leader of an election, as every client sees it.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -5,13 +5,13 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use super::{Leader, Observation, check_identity};
+use crate::base::error::{Error, ErrorKind, Result};
+use crate::base::loss_reason::LossReason;
+use crate::base::sync::locked;
+use crate::base::time::Deadline;
 use crate::client::Client;
-use crate::error::{Error, ErrorKind, Result};
-use crate::kv_client::{Guard, PutOptions};
-use crate::lock_queue::Owner;
-use crate::loss_reason::LossReason;
-use crate::sync::locked;
-use crate::time::Deadline;
+use crate::coordination::lock_queue::Owner;
+use crate::protocol::kv_client::{Guard, PutOptions};
 
 /// A leadership. It lives until it is resigned, dropped or lost; a timeout of the call that won it does not matter.
 ///

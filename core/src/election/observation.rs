@@ -2,11 +2,11 @@
 
 use self::candidate_queue::CandidateQueue;
 use super::Leader;
+use crate::base::error::Result;
+use crate::base::event_stream::EventStream;
 use crate::client::Client;
-use crate::error::Result;
-use crate::event_stream::EventStream;
-use crate::kv_client::Range;
-use crate::watch::Watch;
+use crate::protocol::kv_client::Range;
+use crate::protocol::watch::Watch;
 
 mod candidate_queue;
 

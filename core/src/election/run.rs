@@ -5,10 +5,10 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use super::{Candidate, Leadership, MAX_PAUSE, MIN_PAUSE};
+use crate::base::error::{Error, ErrorKind, Result};
+use crate::base::time::Backoff;
 use crate::client::Client;
-use crate::error::{Error, ErrorKind, Result};
-use crate::lock_session::Runner;
-use crate::time::Backoff;
+use crate::coordination::lock_session::Runner;
 
 impl Client {
     /// Campaigns for `key` and runs `work` while it leads. When the leadership is lost, the future of `work` is dropped

@@ -1,5 +1,5 @@
 use super::*;
-use crate::error::ErrorKind;
+use crate::base::error::ErrorKind;
 
 #[test]
 fn an_identity_is_any_string_that_is_not_blank_and_has_no_nul() {

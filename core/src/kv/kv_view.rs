@@ -6,10 +6,10 @@ use std::time::Duration;
 
 use self::key_map::{KeyMap, KeyMapUpdater};
 use super::Kv;
-use crate::error::{Error, Result};
-use crate::event_stream::EventStream;
-use crate::kv_client::{KeyValue, Listing, Range};
-use crate::view::{self, ChangeCursor, Content, Reader, Writer};
+use crate::base::error::{Error, Result};
+use crate::base::event_stream::EventStream;
+use crate::client::view::{self, ChangeCursor, Content, Reader, Writer};
+use crate::protocol::kv_client::{KeyValue, Listing, Range};
 
 mod key_map;
 

@@ -1,12 +1,12 @@
 //! Watching keys: first a snapshot of the current state, then every change.
 
+use crate::base::error::{Error, Result};
+use crate::base::event_stream::EventStream;
+use crate::base::tasks::Tasks;
 use crate::client::Client;
-use crate::error::{Error, Result};
-use crate::event_stream::EventStream;
 use crate::kv::Kv;
-use crate::kv_client::{KeyValue, Range};
-use crate::tasks::Tasks;
-use crate::watch::{self, Delivery};
+use crate::protocol::kv_client::{KeyValue, Range};
+use crate::protocol::watch::{self, Delivery};
 
 const OP: &str = "kv.watch";
 

@@ -3,11 +3,11 @@
 use std::time::Duration;
 
 use super::Kv;
-use crate::error::{Error, ErrorKind, Result};
-use crate::kv_client::{Compare, KeyValue, Op, Range, Txn, check_key, check_lease};
-use crate::time::Deadline;
+use crate::base::error::{Error, ErrorKind, Result};
+use crate::base::time::Deadline;
+use crate::protocol::kv_client::{Compare, KeyValue, Op, Range, Txn, check_key, check_lease};
+use crate::protocol::watch::{Change, Update};
 use crate::transport::CallKind;
-use crate::watch::{Change, Update};
 
 const WAIT_FOR: &str = "kv.wait_for";
 /// A timeout this short would usually pass before the first read has found a key that exists.

@@ -4,11 +4,11 @@
 use std::time::Duration;
 
 use super::Kv;
-use crate::error::Result;
-use crate::kv_client::check_key;
-use crate::lease_client::Ttl;
-use crate::publication::{Publication, checked_value};
-use crate::publisher::{KeyKind, PublishSpec};
+use crate::base::error::Result;
+use crate::client::publication::{Publication, checked_value};
+use crate::coordination::publisher::{KeyKind, PublishSpec};
+use crate::protocol::kv_client::check_key;
+use crate::protocol::lease_client::Ttl;
 
 const OP: &str = "kv.publish";
 

@@ -3,13 +3,13 @@
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
+use crate::base::error::{Error, ErrorKind, Result};
+use crate::base::time::{Backoff, Deadline};
 use crate::client::Client;
-use crate::error::{Error, ErrorKind, Result};
-use crate::kv_client::KvClient;
-use crate::lease_client::{LeasePurpose, Ttl, revoke_if_exists};
-use crate::time::{Backoff, Deadline};
+use crate::protocol::kv_client::KvClient;
+use crate::protocol::lease_client::{LeasePurpose, Ttl, revoke_if_exists};
 use crate::transport::CallKind;
-use crate::wire::{LeaseGrantRequest, LeaseLeasesRequest, LeaseTimeToLiveRequest};
+use crate::transport::wire::{LeaseGrantRequest, LeaseLeasesRequest, LeaseTimeToLiveRequest};
 
 /// The pause between two attempts to renew a lease.
 const MIN_PAUSE: Duration = Duration::from_millis(20);

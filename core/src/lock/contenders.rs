@@ -1,9 +1,9 @@
 //! Lists the holders and waiters of locks and elections. Any client can do this.
 
+use crate::base::error::{ErrorKind, Result};
+use crate::base::keyspace;
 use crate::client::Client;
-use crate::error::{ErrorKind, Result};
-use crate::keyspace;
-use crate::lock_queue::{Contender, ContenderKind, listing};
+use crate::coordination::lock_queue::{Contender, ContenderKind, listing};
 
 const OP: &str = "contenders.list";
 

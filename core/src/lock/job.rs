@@ -12,13 +12,13 @@
 
 use std::time::{Duration, SystemTime};
 
+use crate::base::error::{Error, Result};
+use crate::base::keyspace;
+use crate::base::monitoring::StatusEntryKind;
+use crate::base::time::{Backoff, Deadline, wall_clock};
 use crate::client::Client;
-use crate::error::{Error, Result};
-use crate::keyspace;
-use crate::lease_client::Ttl;
-use crate::lock_queue::{AcquireRequest, LockMode, Owner};
-use crate::monitoring::StatusEntryKind;
-use crate::time::{Backoff, Deadline, wall_clock};
+use crate::coordination::lock_queue::{AcquireRequest, LockMode, Owner};
+use crate::protocol::lease_client::Ttl;
 
 mod listing;
 mod record;
@@ -274,7 +274,7 @@ fn may_start(store: &JobStore, period: Period, last: Option<&Record>) -> Result<
             Ok(false)
         }
         Verdict::DueInFuture(by) => {
-            let (seconds, host) = (by.as_secs(), crate::error::printable(last.host.as_bytes()));
+            let (seconds, host) = (by.as_secs(), crate::base::error::printable(last.host.as_bytes()));
             let why = format!(
                 "the last run is due {seconds} s in the future: check the clocks and due times here and on host {host}"
             );

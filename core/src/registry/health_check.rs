@@ -9,10 +9,10 @@ use futures_util::future::BoxFuture;
 use tokio_util::task::AbortOnDropHandle;
 
 use self::verdicts::{Verdict, Verdicts};
-use crate::error::{Error, Result, printable};
-use crate::publisher::{HealthReporter, Publisher};
-use crate::tasks::Tasks;
-use crate::time::Deadline;
+use crate::base::error::{Error, Result, printable};
+use crate::base::tasks::Tasks;
+use crate::base::time::Deadline;
+use crate::coordination::publisher::{HealthReporter, Publisher};
 
 mod reason;
 mod verdicts;

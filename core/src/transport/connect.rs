@@ -24,12 +24,12 @@ use super::routing::router::Router;
 use super::token::Tokens;
 use super::unary::retry::Call;
 use super::unary::retry_policy::CallKind;
-use crate::client_config::ClientConfig;
-use crate::error::{Error, ErrorKind, Result};
-use crate::keyspace::Keyspace;
-use crate::tasks::Tasks;
-use crate::time::{Backoff, Deadline};
-use crate::wire::{MemberListRequest, RangeRequest};
+use crate::base::client_config::ClientConfig;
+use crate::base::error::{Error, ErrorKind, Result};
+use crate::base::keyspace::Keyspace;
+use crate::base::tasks::Tasks;
+use crate::base::time::{Backoff, Deadline};
+use crate::transport::wire::{MemberListRequest, RangeRequest};
 
 const OP: &str = "client.connect";
 

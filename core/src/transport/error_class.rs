@@ -9,7 +9,7 @@ use std::error::Error as StdError;
 use tonic::{Code, Status};
 
 use super::http2::failure;
-use crate::error::{Error, ErrorKind};
+use crate::base::error::{Error, ErrorKind};
 
 /// What happened to the request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

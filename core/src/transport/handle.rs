@@ -11,9 +11,9 @@ use super::identity::our_cluster::ClusterEpoch;
 use super::routing::router::Router;
 use super::server_features::ServerFeatures;
 use super::token::TokenVersion;
-use crate::client_config::Address;
-use crate::monitoring::{EndpointStatus, Monitor};
-use crate::tasks::Tasks;
+use crate::base::client_config::Address;
+use crate::base::monitoring::{EndpointStatus, Monitor};
+use crate::base::tasks::Tasks;
 
 /// Sends requests and streams to etcd. Clones share the same connections.
 #[derive(Clone)]

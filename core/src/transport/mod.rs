@@ -1,8 +1,9 @@
 //! Sends requests and streams to etcd: our own, and those of the etcd-client crate (`Client::raw()`), which
-//! uses this module as its channel.
+//! uses this module as its channel. Of the other layers, it may use only `base`.
 //!
 //! # Layout
 //! A module uses only those that are listed before it.
+//! - `wire`: the protobuf messages; `https`: TLS for the health checks of the program gocore-etcd
 //! - `timing`: the times after which the client acts on silence
 //! - `http2/`: the HTTP/2 connections, and gRPC's message framing
 //! - `error_class`: classifies errors: the kind, whether a retry can help
@@ -24,6 +25,8 @@ mod endpoints;
 mod error_class;
 mod handle;
 pub(crate) mod http2;
+#[cfg(feature = "tls")]
+pub mod https;
 mod identity;
 mod routing;
 mod server_features;
@@ -32,6 +35,7 @@ pub(crate) mod timing;
 mod token;
 mod unary;
 mod upkeep;
+pub(crate) mod wire;
 
 pub(crate) use self::endpoints::overtaking;
 pub(crate) use self::handle::Transport;

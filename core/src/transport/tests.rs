@@ -11,12 +11,12 @@ use http::Response;
 use tokio::net::TcpListener;
 
 use super::*;
-use crate::client_config::ClientConfig;
-use crate::error::{ErrorKind, Result};
-use crate::keyspace::Keyspace;
-use crate::tasks::Tasks;
-use crate::time::Deadline;
-use crate::wire::{PutRequest, WatchRequest};
+use crate::base::client_config::ClientConfig;
+use crate::base::error::{ErrorKind, Result};
+use crate::base::keyspace::Keyspace;
+use crate::base::tasks::Tasks;
+use crate::base::time::Deadline;
+use crate::transport::wire::{PutRequest, WatchRequest};
 
 const TIMEOUT: Duration = Duration::from_secs(20);
 

@@ -18,11 +18,11 @@ use std::sync::Arc;
 use tokio::sync::{Mutex, OwnedMutexGuard, oneshot, watch};
 use zeroize::Zeroizing;
 
-use crate::client_config::{Credentials, Password};
-use crate::error::{Error, ErrorKind, Result};
-use crate::sync::locked;
-use crate::tasks::Tasks;
-use crate::time::{Deadline, SuspendAwareInstant, wall_clock_since};
+use crate::base::client_config::{Credentials, Password};
+use crate::base::error::{Error, ErrorKind, Result};
+use crate::base::sync::locked;
+use crate::base::tasks::Tasks;
+use crate::base::time::{Deadline, SuspendAwareInstant, wall_clock_since};
 
 /// Identifies the token that a request carried.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -193,5 +193,5 @@ fn the_library_has_no_trace_of_the_simulation() {
         grep.expect("grep runs").success()
     };
     assert!(found("lock.acquire"), "texts of the library are found");
-    assert!(!found("runs in a simulated world"), "the library contains core/src/simulation.rs");
+    assert!(!found("runs in a simulated world"), "the library contains core/src/base/simulation.rs");
 }

@@ -28,7 +28,7 @@ type Files = BTreeMap<PathBuf, Vec<u8>>;
 pub(super) fn prepare(root: &Path, copy: &Path) -> Result<()> {
     let mut core = read(&root.join(CORE))?;
     apply(&mut core, table::ALL)?;
-    core.entry("src/simulation.rs".into()).or_default().extend(fs::read(root.join(SWITCH)).context(SWITCH)?);
+    core.entry("src/base/simulation.rs".into()).or_default().extend(fs::read(root.join(SWITCH)).context(SWITCH)?);
     write(&copy.join(CORE), &core)?;
     for entry in fs::read_dir(root)? {
         let entry = entry?;

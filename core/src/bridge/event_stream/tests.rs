@@ -6,8 +6,8 @@ use futures_util::stream::{self, StreamExt};
 use tokio::sync::mpsc::{UnboundedSender, unbounded_channel};
 
 use super::{EventBatch, EventStream};
+use crate::base::error::{Error, ErrorKind, Result};
 use crate::bridge::{CancelToken, Operation, Runtime, Timeout};
-use crate::error::{Error, ErrorKind, Result};
 
 fn runtime() -> Runtime {
     Runtime::shared("test").expect("a thread")

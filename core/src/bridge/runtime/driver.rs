@@ -22,8 +22,8 @@ use tokio_util::sync::CancellationToken;
 
 use super::Work;
 use super::stack;
-use crate::sync::locked;
-use crate::time::Deadline;
+use crate::base::sync::locked;
+use crate::base::time::Deadline;
 
 /// How often the driver thread checks whether an application thread runs the runtime. After an application thread has
 /// stopped, the runtime may be stalled for at most two of these intervals.

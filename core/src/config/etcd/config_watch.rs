@@ -7,13 +7,13 @@ use futures_util::future::{BoxFuture, FutureExt};
 use super::EtcdSource;
 use super::leaves::StoredState;
 use super::tracker::Tracker;
-use crate::cache::{CacheFallback, Cached};
+use crate::base::error::Result;
+use crate::base::event_stream::EventStream;
+use crate::base::tasks::PendingRead;
+use crate::client::cache::{CacheFallback, Cached};
 use crate::config::source::{ConfigChange, SourceWatch};
-use crate::error::Result;
-use crate::event_stream::EventStream;
-use crate::kv_client::Range;
-use crate::tasks::PendingRead;
-use crate::watch::{Staleness, Update, Watch};
+use crate::protocol::kv_client::Range;
+use crate::protocol::watch::{Staleness, Update, Watch};
 
 const OP: &str = "config.watch";
 

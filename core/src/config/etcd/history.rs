@@ -11,9 +11,9 @@ use std::sync::Arc;
 use super::EtcdSource;
 use super::leaves::{Leaves, StoredState};
 use super::saved::Saved;
+use crate::base::error::{Error, ErrorKind, Result, printable};
 use crate::config::document::Document;
-use crate::error::{Error, ErrorKind, Result, printable};
-use crate::kv_client::{KvClient, Range};
+use crate::protocol::kv_client::{KvClient, Range};
 
 #[cfg(any(test, feature = "fuzz"))]
 pub(crate) use self::copy::fuzz;

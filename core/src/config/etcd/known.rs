@@ -5,10 +5,10 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use super::leaves::StoredState;
-use crate::cache::{CachedRange, LazySnapshot, ResponseStamp};
+use crate::base::sync::locked;
+use crate::base::time::SuspendAwareInstant;
+use crate::client::cache::{CachedRange, LazySnapshot, ResponseStamp};
 use crate::config::source::Approval;
-use crate::sync::locked;
-use crate::time::SuspendAwareInstant;
 
 /// The values that a source has last seen, shared by its clones. Does not keep the client alive.
 pub(super) struct KnownState {

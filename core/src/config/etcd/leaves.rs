@@ -4,14 +4,14 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use super::{expansion_limits, map_keys_comment};
+use crate::base::error::{Error, ErrorKind, Result, printable};
 use crate::config::document::Document;
 use crate::config::flatten::unflatten;
 use crate::config::letter_case::lower;
 use crate::config::raw_value::RawValue;
 use crate::config::report::{Stamp, digest};
 use crate::config::yaml::{Expansion, UnexpandedYaml, YamlError};
-use crate::error::{Error, ErrorKind, Result, printable};
-use crate::kv_client::{KeyValue, Snapshot};
+use crate::protocol::kv_client::{KeyValue, Snapshot};
 
 /// The stored values by key, without the configuration's prefix. Keys are bytes, because operators may write any key.
 pub(super) type Leaves = BTreeMap<Vec<u8>, Leaf>;

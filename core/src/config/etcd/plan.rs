@@ -5,10 +5,10 @@
 
 use super::leaves::{Leaf, Leaves, StoredState, expand_within_limits, path_of};
 use super::map_keys_comment;
+use crate::base::keyspace::prefix_end;
 use crate::config::flatten;
 use crate::config::yaml::write_inline;
-use crate::keyspace::prefix_end;
-use crate::kv_client::{Cmp, Compare, Op, Range, Txn};
+use crate::protocol::kv_client::{Cmp, Compare, Op, Range, Txn};
 
 /// etcd's default `--max-txn-ops`. On every path through the nested transactions it adds up the number of
 /// compares or of operations at each level, whichever is larger.

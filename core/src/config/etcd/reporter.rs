@@ -8,13 +8,13 @@ use futures_util::future::{BoxFuture, FutureExt};
 use tokio::sync::Notify;
 
 use super::leaves::{StoredState, path_of};
+use crate::base::error::Result;
+use crate::base::sync::locked;
 use crate::client::Client;
 use crate::config::report::{Report, ReportState, Reporter, Stamp, marked_as_ended};
-use crate::error::Result;
-use crate::lease_client::{Ttl, random_id};
-use crate::lock_session::Process;
-use crate::publisher::{KeyKind, PublishSpec, Publisher};
-use crate::sync::locked;
+use crate::coordination::lock_session::Process;
+use crate::coordination::publisher::{KeyKind, PublishSpec, Publisher};
+use crate::protocol::lease_client::{Ttl, random_id};
 
 const OP: &str = KeyKind::Report.op();
 const TTL: Duration = Duration::from_secs(15);

@@ -7,13 +7,13 @@ use futures_util::{FutureExt, StreamExt, stream};
 
 use super::saved::Saved;
 use super::{EtcdSource, read};
+use crate::base::error::{Error, ErrorKind, Result, printable};
+use crate::base::time::Deadline;
 use crate::config::report::{LeaseState, Renewals, Report, Target};
-use crate::error::{Error, ErrorKind, Result, printable};
 use crate::kv::{Change, KvWatch, WatchUpdate};
-use crate::kv_client::{KeyValue, Range};
-use crate::time::Deadline;
+use crate::protocol::kv_client::{KeyValue, Range};
 use crate::transport::CallKind;
-use crate::wire::LeaseTimeToLiveRequest;
+use crate::transport::wire::LeaseTimeToLiveRequest;
 
 const OP: &str = "config.reports";
 

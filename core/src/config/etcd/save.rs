@@ -5,11 +5,11 @@ use std::time::Duration;
 use super::leaves::{Leaves, StoredState};
 use super::plan::{self, SavePlan};
 use super::{EtcdSource, Saved, read};
+use crate::base::error::{Error, ErrorKind, Result};
+use crate::base::time::{Backoff, SuspendAwareInstant};
 use crate::config::document::Document;
 use crate::config::flatten;
-use crate::error::{Error, ErrorKind, Result};
-use crate::kv_client::KvClient;
-use crate::time::{Backoff, SuspendAwareInstant};
+use crate::protocol::kv_client::KvClient;
 use crate::transport::CallKind;
 
 const OP: &str = "config.save";

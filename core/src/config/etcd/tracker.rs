@@ -5,12 +5,12 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use super::leaves::{Leaf, StoredState, expand_within_limits, malformed, without_prefix};
+use crate::base::error::{Error, Result};
+use crate::base::time::Deadline;
 use crate::config::flatten::leaves_unchecked;
 use crate::config::source::{ConfigChange, changed_paths};
 use crate::config::value::Map;
-use crate::error::{Error, Result};
-use crate::time::Deadline;
-use crate::watch::{Change, Update};
+use crate::protocol::watch::{Change, Update};
 
 /// How long the configuration must stay empty before a deletion is reported. The Go package go-core/etcd saves by
 /// deleting all keys in one request and writing the new ones in the next.

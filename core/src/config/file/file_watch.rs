@@ -8,12 +8,12 @@ use tokio::time::{Instant, sleep_until};
 
 use super::notifications::Notifications;
 use super::{FileSource, LOAD};
+use crate::base::error::{Error, ErrorKind, Result};
+use crate::base::tasks::PendingRead;
 use crate::config::document::Document;
 use crate::config::flatten::leaves_unchecked;
 use crate::config::source::{ConfigChange, SourceWatch, changed_paths};
 use crate::config::value::Map;
-use crate::error::{Error, ErrorKind, Result};
-use crate::tasks::PendingRead;
 
 /// Saving a file causes several events. The file is read once there has been no event for this long, but at the latest
 /// after `MAX_DEBOUNCE_DELAY`.

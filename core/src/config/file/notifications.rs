@@ -11,7 +11,7 @@ use tokio::sync::Notify;
 
 use self::system::Watcher;
 use super::{FileState, links};
-use crate::sync::locked;
+use crate::base::sync::locked;
 
 #[cfg_attr(target_os = "linux", path = "notifications/linux.rs")]
 #[cfg_attr(not(target_os = "linux"), path = "notifications/portable.rs")]

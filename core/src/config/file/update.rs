@@ -5,12 +5,12 @@ use std::time::Duration;
 
 use super::save::NewFile;
 use super::{FileState, SAVE, text};
+use crate::base::error::{Error, ErrorKind, Result};
 use crate::config::document::Document;
 use crate::config::flatten::check_depth;
 use crate::config::patch::Patch;
 use crate::config::raw_value::RawMap;
 use crate::config::yaml;
-use crate::error::{Error, ErrorKind, Result};
 
 /// How often a file is changed again if other programs keep saving it.
 const MAX_TRIES: usize = 100;

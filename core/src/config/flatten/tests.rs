@@ -1,8 +1,8 @@
 use proptest::prelude::*;
 
 use super::*;
+use crate::base::error::ErrorKind;
 use crate::config::value::tests::any_document;
-use crate::error::ErrorKind;
 
 /// Returns the document that is read from leaves.
 fn read(leaves: &Leaves) -> Map {

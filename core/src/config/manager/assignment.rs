@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use super::merge::merge;
 use super::setup::Settings;
+use crate::base::error::{Error, ErrorKind, Result};
 use crate::config::declared_names::Names;
 use crate::config::flatten::check_depth;
 use crate::config::patch::{Replacement, check_path};
@@ -11,7 +12,6 @@ use crate::config::path::{Node, Path, value_at};
 use crate::config::raw_value::{RawMap, RawValue};
 use crate::config::value::{Map, Value};
 use crate::config::{json, yaml};
-use crate::error::{Error, ErrorKind, Result};
 
 const SET: &str = "config.set";
 const UNSET: &str = "config.unset";

@@ -11,9 +11,9 @@ use serde::de::DeserializeOwned;
 use super::Manager;
 use super::setup::{SavedDefaults, Setup};
 use super::typed_value::Defaults;
+use crate::base::error::Result;
 use crate::config::document::Document;
 use crate::config::source::Source;
-use crate::error::Result;
 
 /// The state of a [`Manager`] that has a configuration: its defaults, or one that it has loaded.
 #[derive(Clone, Copy, Debug)]

@@ -15,13 +15,13 @@ use super::reading::Reading;
 use super::shared_state::{ActiveConfig, READ, SharedState, WRITE};
 use super::source_state::SourceState;
 use super::{environment, flags, similar_names};
+use crate::base::error::{Error, ErrorKind, Result};
+use crate::base::time::Backoff;
 use crate::config::document::Document;
 use crate::config::lookup::value_at;
 use crate::config::patch::Patch;
 use crate::config::path::Path;
 use crate::config::raw_value::RawMap;
-use crate::error::{Error, ErrorKind, Result};
-use crate::time::Backoff;
 
 /// What starts again after a conflict: an assignment, or else an update.
 #[derive(Clone)]

@@ -18,12 +18,12 @@ use super::setup::{RustType, Settings, Setup};
 use super::shared_state::{ActiveConfig, READ, SharedState};
 use super::sources_watch::Watch;
 use super::storage::MissingBase;
+use crate::base::error::{Error, ErrorKind, Result};
+use crate::base::time::Backoff;
 use crate::config::declared_names::TypeRule;
 use crate::config::document::Document;
 use crate::config::raw_value::RawMap;
 use crate::config::report::Reporter;
-use crate::error::{Error, ErrorKind, Result};
-use crate::time::Backoff;
 
 /// How long to wait before an unreachable base is read again.
 pub(super) const MIN_PAUSE: Duration = Duration::from_millis(100);

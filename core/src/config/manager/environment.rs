@@ -5,11 +5,11 @@ use std::ffi::OsString;
 
 use super::fields::Field;
 use super::merge::{merge_into, with_key_spelling_of};
+use crate::base::error::{Error, Result};
 use crate::config::declared_names::Names;
 use crate::config::letter_case::normalize_name;
 use crate::config::path::Path;
 use crate::config::raw_value::{RawMap, RawValue};
-use crate::error::{Error, Result};
 
 /// The values of environment variables, or of command-line flags.
 #[derive(Clone, Debug, Default, PartialEq)]

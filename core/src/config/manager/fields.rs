@@ -3,11 +3,11 @@
 
 use serde::Deserialize;
 
+use crate::base::duration::parse_duration;
 use crate::config::de::Node;
 use crate::config::raw_value::RawValue;
 use crate::config::value::{Map, Value};
 use crate::config::yaml;
-use crate::duration::parse_duration;
 
 /// A value of the settings, or a section of them.
 #[derive(Clone, Debug, Default)]

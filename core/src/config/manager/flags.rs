@@ -6,14 +6,14 @@ use std::fmt::Write;
 
 use super::environment::split_camel_case;
 use super::fields::{Conversion, Field, Kind};
+use crate::base::duration::parse_duration;
+use crate::base::error::{Error, Result};
+use crate::base::secrets::{may_contain_password, may_lead_to_secret};
 use crate::config::json;
 use crate::config::letter_case::{Matching, resolve};
 use crate::config::path::Path;
 use crate::config::raw_value::RawValue;
 use crate::config::value::Value;
-use crate::duration::parse_duration;
-use crate::error::{Error, Result};
-use crate::secrets::{may_contain_password, may_lead_to_secret};
 
 const OP: &str = "config.flags";
 

@@ -8,13 +8,13 @@ use super::kinds::has_field;
 use super::setup::Settings;
 use super::shared_state::{ActiveConfig, WRITE};
 use super::upper_values::FormerValues;
+use crate::base::error::{Error, Result};
 use crate::config::change::{Change, difference};
 use crate::config::document::Document;
 use crate::config::edit::{Edit, find_with, leaf_edits, unconditional_leaf_edits, without_upper_layer_values};
 use crate::config::path::{KeyIndex, Path, value_at};
 use crate::config::raw_value::{RawMap, RawValue};
 use crate::config::value::{Map, Value};
-use crate::error::{Error, Result};
 
 /// The layers as they are when a program writes.
 pub(super) struct CurrentLayers {

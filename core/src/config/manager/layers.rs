@@ -12,13 +12,13 @@ use super::merge::{merge, merge_into, with_key_spelling_of};
 use super::problems::{Problem, Problems};
 use super::setup::not_in;
 use super::source_state::SourceState;
+use crate::base::error::{Error, ErrorKind, Result};
+use crate::base::time::SuspendAwareInstant;
 use crate::config::declared_names::Names;
 use crate::config::document::Document;
 use crate::config::raw_value::RawMap;
 use crate::config::source::{ConfigChange, SourceWatch};
 use crate::config::value::Map;
-use crate::error::{Error, ErrorKind, Result};
-use crate::time::SuspendAwareInstant;
 
 /// Determines which of two configurations is newer.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]

@@ -12,11 +12,11 @@ use super::kinds::paths_without_field;
 use super::layers::{Generation, Layers};
 use super::merge::with_key_spelling_of;
 use super::shared_state::{Reporting, SharedState};
+use crate::base::secrets::is_secret_name;
 use crate::config::letter_case::{Matching, normalize_name};
 use crate::config::path::Path;
 use crate::config::raw_value::{RawMap, RawValue};
 use crate::config::report::{Report, ReportState, Reporter};
-use crate::secrets::is_secret_name;
 
 /// Runs a function of the manager when it is dropped. Does nothing if nothing depends on it.
 #[derive(Default)]

@@ -11,6 +11,7 @@ use super::merge::{merge, with_key_spelling_of};
 use super::reading::Reading;
 use super::type_names::{self, Shape};
 use super::variables::ReadVariables;
+use crate::base::error::Result;
 use crate::config::change::Change;
 use crate::config::declared_names::{Names, TypeRule};
 use crate::config::document::Document;
@@ -22,7 +23,6 @@ use crate::config::path::{KeyIndex, value_at};
 use crate::config::raw_value::{RawMap, Variant};
 use crate::config::source::{Source, name_or_default};
 use crate::config::value::{Map, Value};
-use crate::error::Result;
 
 /// The settings of a manager.
 #[derive(Clone, Default)]

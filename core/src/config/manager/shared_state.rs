@@ -12,11 +12,11 @@ use super::layers::{Generation, Layers};
 use super::reading::Reading;
 use super::setup::{RustType, Settings};
 use super::upper_values::FormerValues;
+use crate::base::sync::locked;
 use crate::config::document::Document;
 use crate::config::raw_value::RawMap;
 use crate::config::source::Approval;
 use crate::config::value::Map;
-use crate::sync::locked;
 
 /// The names of the operations in errors.
 pub(super) const READ: &str = "config.read";

@@ -5,11 +5,11 @@ use std::collections::BTreeMap;
 
 use super::layers::Stack;
 use super::merge::{MAX_SPELLINGS, with_key_spelling_of};
+use crate::base::error::printable;
+use crate::base::secrets::{contains_password, is_secret_name};
 use crate::config::letter_case::{Matching, normalize_name};
 use crate::config::path::{Node, Path, value_at};
 use crate::config::raw_value::{Entries, RawMap};
-use crate::error::printable;
-use crate::secrets::{contains_password, is_secret_name};
 
 const MAX_WARNINGS: usize = 100;
 

@@ -14,9 +14,9 @@ use super::reporting::ReportGuard;
 use super::shared_state::SharedState;
 use super::source_state::SourceState;
 use super::storage::MissingBase;
+use crate::base::error::{Error, ErrorKind, Result};
 use crate::config::raw_value::RawMap;
 use crate::config::source::SourceWatch;
-use crate::error::{Error, ErrorKind, Result};
 
 const OP: &str = "config.watch";
 

@@ -12,12 +12,12 @@ use super::engine::{Engine, Snapshot};
 use super::inference::{CurrentLayers, infer_edit};
 use super::shared_state::WRITE;
 use super::storage::MissingBase;
+use crate::base::error::{Error, ErrorKind, Result};
+use crate::base::time::Backoff;
 use crate::config::document::Document;
 use crate::config::flatten::check_depth;
 use crate::config::patch::Patch;
 use crate::config::raw_value::RawMap;
-use crate::error::{Error, ErrorKind, Result};
-use crate::time::Backoff;
 
 /// How long to wait before a change that was in conflict is tried again.
 const MIN_PAUSE: Duration = Duration::from_millis(1);

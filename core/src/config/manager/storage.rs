@@ -9,11 +9,11 @@ use super::environment;
 use super::setup::RustType;
 use super::shared_state::{READ, SharedState};
 use super::source_state::SourceState;
+use crate::base::error::{Error, ErrorKind, Result};
+use crate::base::time::Deadline;
 use crate::config::document::Document;
 use crate::config::edit::without_defaults;
 use crate::config::patch::Patch;
-use crate::error::{Error, ErrorKind, Result};
-use crate::time::Deadline;
 
 /// How long to wait before loading again if nothing is stored. The Go package go-core/etcd saves by deleting all keys
 /// in one request and writing the new ones in the next.

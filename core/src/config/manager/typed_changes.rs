@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use tokio::sync::watch;
 
-use crate::event_stream::EventStream;
+use crate::base::event_stream::EventStream;
 
 /// The changes of a [`Manager`](super::Manager)'s configuration. It does not keep the manager alive.
 #[must_use = "the subscription ends when this is dropped"]

@@ -24,11 +24,11 @@ use super::steps::Step;
 use super::typed_changes::ManagerChanges;
 use super::typed_value::{self, Converted, Defaults, Refusal};
 use super::{type_names, variables};
+use crate::base::error::{Error, ErrorKind, Result, panic_message};
+use crate::base::sync::locked;
+use crate::base::time::Backoff;
 use crate::config::document::Document;
 use crate::config::raw_value::RawMap;
-use crate::error::{Error, ErrorKind, Result, panic_message};
-use crate::sync::locked;
-use crate::time::Backoff;
 
 /// None until a configuration without defaults is loaded, and after its reset.
 type Active<T> = Option<Arc<T>>;

@@ -10,6 +10,7 @@ use super::layers::Stack;
 use super::merge::merge;
 use super::reading::Reading;
 use super::setup::Settings;
+use crate::base::error::Result;
 use crate::config::de::{self, Asked, Cause, Mismatch, Visit};
 use crate::config::document::Document;
 use crate::config::letter_case::resolve_key;
@@ -17,7 +18,6 @@ use crate::config::path::{Path, value_at};
 use crate::config::raw_value::{RawMap, RawValue};
 use crate::config::ser::ToValue;
 use crate::config::value::{Map, Value};
-use crate::error::Result;
 
 /// The defaults of a program, with what a manager needs of `Serialize`.
 pub(super) struct Defaults<T> {

@@ -7,6 +7,8 @@ use std::collections::{BTreeSet, VecDeque};
 use std::rc::Rc;
 
 use super::setup::Settings;
+use crate::base::error::{Error, ErrorKind, Result};
+use crate::base::secrets::{contains_password, is_name_of_secrets, is_secret_name};
 use crate::config::change::{Change, set};
 use crate::config::declared_names::Names;
 use crate::config::edit::{OP as WRITE_OP, find};
@@ -14,8 +16,6 @@ use crate::config::json;
 use crate::config::letter_case::normalize_name;
 use crate::config::path::{Path, value_at};
 use crate::config::value::{Map, Value};
-use crate::error::{Error, ErrorKind, Result};
-use crate::secrets::{contains_password, is_name_of_secrets, is_secret_name};
 
 /// How many former values are remembered.
 const MAX_FORMER_VALUES: usize = 256;

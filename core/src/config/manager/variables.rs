@@ -9,11 +9,11 @@ use serde::de::DeserializeOwned;
 
 use super::environment::{Environment, is_set_by_kubernetes, variable_prefix};
 use super::fields::{Kind, variable};
+use crate::base::error::{Error, Result};
 use crate::config::de::{self, Asked};
 use crate::config::letter_case::resolve;
 use crate::config::raw_value::{RawMap, RawValue};
 use crate::config::value::Value;
-use crate::error::{Error, Result};
 
 /// How many documents the type gets for one variable. Nested maps allow very many splits of a long name.
 const MAX_PROBES: usize = 200;

@@ -1,8 +1,8 @@
 use proptest::prelude::*;
 
 use super::*;
-use crate::time::SuspendAwareInstant;
-use crate::watch::Snapshot;
+use crate::base::time::SuspendAwareInstant;
+use crate::protocol::watch::Snapshot;
 
 fn tracker() -> InstanceTracker {
     InstanceTracker::new("discovery.watch", Keyspace::new("/p"), "a")

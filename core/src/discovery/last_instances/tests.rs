@@ -1,5 +1,5 @@
 use super::*;
-use crate::descriptor::Descriptor;
+use crate::base::descriptor::Descriptor;
 
 fn at(seconds: u64) -> SuspendAwareInstant {
     SuspendAwareInstant::ZERO.plus(Duration::from_secs(seconds))

@@ -1,9 +1,9 @@
 use super::*;
-use crate::descriptor::Descriptor;
-use crate::error::{Error, ErrorKind};
-use crate::keyspace::Keyspace;
-use crate::kv_client::KeyValue;
-use crate::watch::{Change, Snapshot};
+use crate::base::descriptor::Descriptor;
+use crate::base::error::{Error, ErrorKind};
+use crate::base::keyspace::Keyspace;
+use crate::protocol::kv_client::KeyValue;
+use crate::protocol::watch::{Change, Snapshot};
 
 fn updater() -> ViewUpdater {
     ViewUpdater::new(InstanceTracker::new("discovery.view", Keyspace::new("/p"), "a"), LastInstances::default())

@@ -6,8 +6,8 @@ use std::sync::Arc;
 use tokio::sync::watch;
 
 use super::CandidacyState;
+use crate::base::error::{Error, ErrorKind, Result};
 use crate::election::Leadership;
-use crate::error::{Error, ErrorKind, Result};
 
 /// What the campaigning task publishes.
 #[derive(Debug)]

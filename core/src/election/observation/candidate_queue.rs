@@ -2,9 +2,9 @@
 
 use std::collections::{BTreeMap, HashMap};
 
-use crate::keyspace::direct_child_name;
-use crate::kv_client::KeyValue;
-use crate::watch::{Change, Update};
+use crate::base::keyspace::direct_child_name;
+use crate::protocol::kv_client::KeyValue;
+use crate::protocol::watch::{Change, Update};
 
 /// The candidates of an election.
 #[derive(Debug)]

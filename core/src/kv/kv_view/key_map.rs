@@ -3,10 +3,10 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use crate::error::Result;
-use crate::kv_client::KeyValue;
-use crate::view::{Content, Progress};
-use crate::watch::{Change, Update};
+use crate::base::error::Result;
+use crate::client::view::{Content, Progress};
+use crate::protocol::kv_client::KeyValue;
+use crate::protocol::watch::{Change, Update};
 
 type Keys = BTreeMap<Vec<u8>, Arc<KeyValue>>;
 

@@ -1,5 +1,5 @@
 use super::*;
-use crate::watch::{Change, Snapshot, Update};
+use crate::protocol::watch::{Change, Snapshot, Update};
 
 fn kv(key: &str, revision: i64) -> KeyValue {
     KeyValue {

@@ -4,10 +4,10 @@ use std::time::{Duration, SystemTime};
 
 use super::record::{Record, RunResult, from_unix_millis};
 use super::store::JobStore;
+use crate::base::error::Result;
+use crate::base::keyspace::direct_child_name;
 use crate::client::Client;
-use crate::error::Result;
-use crate::keyspace::direct_child_name;
-use crate::kv_client::Range;
+use crate::protocol::kv_client::Range;
 
 const OP: &str = "job.list";
 

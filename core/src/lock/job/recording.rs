@@ -12,11 +12,11 @@ use tokio::sync::watch;
 use super::LOG;
 use super::record::Record;
 use super::store::{JobStore, ReplaceOutcome};
-use crate::error::{Error, ErrorKind, Result};
-use crate::kv_client::{KvClient, WRITE_RESPONSE_TIMEOUT};
+use crate::base::error::{Error, ErrorKind, Result};
+use crate::base::time::{Backoff, Deadline};
+use crate::coordination::lock_queue::Owner;
 use crate::lock::Lock;
-use crate::lock_queue::Owner;
-use crate::time::{Backoff, Deadline};
+use crate::protocol::kv_client::{KvClient, WRITE_RESPONSE_TIMEOUT};
 
 /// The pause after an attempt has failed.
 const MIN_PAUSE: Duration = Duration::from_millis(50);

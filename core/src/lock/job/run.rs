@@ -11,10 +11,10 @@ use super::LOG;
 use super::record::{Record, RunResult, from_unix_millis};
 use super::recording::Recording;
 use super::store::JobStore;
-use crate::error::{ErrorKind, Result};
+use crate::base::error::{ErrorKind, Result};
+use crate::base::time::SuspendAwareInstant;
+use crate::coordination::lock_queue::Owner;
 use crate::lock::Lock;
-use crate::lock_queue::Owner;
-use crate::time::SuspendAwareInstant;
 
 /// How many characters of the reason for a failure are stored.
 const MAX_REASON_CHARS: usize = 200;
@@ -143,7 +143,7 @@ impl Deref for Run {
     }
 }
 
-impl From<&Run> for crate::kv_client::Guard {
+impl From<&Run> for crate::protocol::kv_client::Guard {
     fn from(run: &Run) -> Self {
         run.guard()
     }

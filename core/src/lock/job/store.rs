@@ -1,12 +1,12 @@
 //! Reads and writes the record of one job: the etcd value that describes its last run.
 
 use super::record::Record;
+use crate::base::error::{Error, ErrorKind, Result};
+use crate::base::keyspace::DEFAULT_PREFIX;
+use crate::base::time::Deadline;
 use crate::client::Client;
-use crate::error::{Error, ErrorKind, Result};
-use crate::keyspace::DEFAULT_PREFIX;
-use crate::kv_client::{Cmp, Compare, KeyValue, KvClient, Op, OpResult, Txn, WRITE_RESPONSE_TIMEOUT};
-use crate::lock_queue::Owner;
-use crate::time::Deadline;
+use crate::coordination::lock_queue::Owner;
+use crate::protocol::kv_client::{Cmp, Compare, KeyValue, KvClient, Op, OpResult, Txn, WRITE_RESPONSE_TIMEOUT};
 use crate::transport::CallKind;
 
 /// Access to the record of one job. Keeps the client alive.

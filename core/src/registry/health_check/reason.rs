@@ -1,7 +1,7 @@
 //! Prepares the reason of a failed check for the log. Errors of database drivers and HTTP clients often quote a URL or
 //! a connection string.
 
-use crate::secrets::may_precede_secret;
+use crate::base::secrets::may_precede_secret;
 
 const MAX_CHARS: usize = 400;
 

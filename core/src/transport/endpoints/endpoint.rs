@@ -18,10 +18,10 @@ use super::health::{EndpointId, Failover, Health, HealthSignal, HealthState, Ver
 use super::probe::{ProbeResult, Prober};
 use super::shared_state::SharedState;
 use super::traffic_class::TrafficClass;
-use crate::client_config::Address;
-use crate::monitoring::EndpointStatus;
-use crate::sync::locked;
-use crate::time::{MAX_TIMER_DELAY, SuspendAwareInstant};
+use crate::base::client_config::Address;
+use crate::base::monitoring::EndpointStatus;
+use crate::base::sync::locked;
+use crate::base::time::{MAX_TIMER_DELAY, SuspendAwareInstant};
 use crate::transport::http2::connection::{AdmissionCheck, Connection};
 use crate::transport::http2::failure;
 use crate::transport::http2::target::{GrpcProxyFlag, Location, Target};

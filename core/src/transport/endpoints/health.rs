@@ -15,7 +15,7 @@ use self::endpoint_health::EndpointHealth;
 use self::events::Answer;
 pub(in crate::transport) use self::events::{EndpointId, Failover, HealthSignal, HealthState, Verdict};
 use super::overtaking::allowed_silence;
-use crate::time::SuspendAwareInstant;
+use crate::base::time::SuspendAwareInstant;
 use crate::transport::timing::{
     COPY_PAUSE, COPY_PAUSE_ROUND_TRIPS, MAX_LOGIN_PAUSE, MAX_PROBE_TIMEOUT, MAX_SLOWNESS, MIN_LOGIN_PAUSE,
     MIN_PROBE_TIMEOUT, QUICK_ROUND_TRIP, REQUEST_AVOIDANCE, SILENCE_TIMEOUT, STREAM_AVOIDANCE, doubled,

@@ -27,14 +27,14 @@ use super::connection_set::Connector;
 use super::health::Verdict;
 use super::overtaking::has_connection_overtaken;
 use super::traffic_class::TrafficClass;
-use crate::time::{Deadline, SuspendAwareInstant, jittered};
+use crate::base::time::{Deadline, SuspendAwareInstant, jittered};
 use crate::transport::error_class;
 use crate::transport::http2::connection::Connection;
 use crate::transport::http2::failure;
 use crate::transport::identity::cluster_id;
 use crate::transport::identity::our_cluster::{OurCluster, WrongCluster};
 use crate::transport::timing::{MAX_DIAL_PAUSE, MAX_PROBE_PAUSE, MIN_PROBE_TIMEOUT, QUICK_ROUND_TRIP};
-use crate::wire::RangeRequest;
+use crate::transport::wire::RangeRequest;
 
 /// How often a probe sends its read. A connection that broke while idle fails only when it is used, and the next
 /// attempt makes a new one. The third attempt is for a TLS alert that arrives together with the request, which the

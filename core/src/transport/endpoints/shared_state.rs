@@ -8,9 +8,9 @@ use arc_swap::ArcSwapOption;
 use tokio::sync::watch;
 
 use super::health::Health;
-use crate::monitoring::Monitor;
-use crate::sync::locked;
-use crate::time::{SuspendAwareInstant, sleep_until, unix_seconds};
+use crate::base::monitoring::Monitor;
+use crate::base::sync::locked;
+use crate::base::time::{SuspendAwareInstant, sleep_until, unix_seconds};
 use crate::transport::identity::our_cluster::OurCluster;
 use crate::transport::token::{TokenVersion, Tokens};
 

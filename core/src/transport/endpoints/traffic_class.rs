@@ -1,7 +1,7 @@
 //! The classes of traffic. Each has its own connection, so that streams with much or unread data never delay a
 //! keep-alive. Only the requests of a quiet client share that of the watches (`endpoint/sharing.rs`).
 
-use crate::wire::{AuthenticateRequest, Request};
+use crate::transport::wire::{AuthenticateRequest, Request};
 
 /// The class of a request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

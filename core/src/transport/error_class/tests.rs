@@ -8,7 +8,7 @@ use super::{
     ErrorClass, MESSAGES, RetryAction, SendOutcome, classify, into_error, is_from_serving_etcd, is_leader_error,
     is_stale_token,
 };
-use crate::error::ErrorKind as K;
+use crate::base::error::ErrorKind as K;
 use crate::transport::endpoints::health::EndpointId;
 use crate::transport::http2::failure::ConnectError;
 use crate::transport::routing::router::never_sent;

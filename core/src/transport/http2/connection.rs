@@ -26,9 +26,9 @@ use super::liveness::Liveness;
 use super::message_body::{Incoming, OutgoingBody, Upload, poll_capacity, remove_status_details};
 use super::target::Target;
 use super::unsent_message::UnsentMessage;
-use crate::sync::locked;
-use crate::time::SuspendAwareInstant;
-use crate::wire;
+use crate::base::sync::locked;
+use crate::base::time::SuspendAwareInstant;
+use crate::transport::wire;
 
 /// Clones share the connection. It is closed when the last clone is dropped and the last response has been read.
 #[derive(Clone)]

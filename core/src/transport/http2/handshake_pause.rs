@@ -6,8 +6,8 @@ use std::sync::Mutex;
 use tower::BoxError;
 
 use super::failure;
-use crate::sync::locked;
-use crate::time::{Backoff, Deadline};
+use crate::base::sync::locked;
+use crate::base::time::{Backoff, Deadline};
 use crate::transport::timing::{MAX_PROBE_PAUSE, MIN_PROBE_PAUSE};
 
 #[derive(Default)]

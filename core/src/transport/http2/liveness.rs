@@ -10,7 +10,7 @@ use tower::BoxError;
 
 use super::check::LivenessCheck;
 use super::load::Load;
-use crate::time::{MAX_TIMER_DELAY, SuspendAwareInstant};
+use crate::base::time::{MAX_TIMER_DELAY, SuspendAwareInstant};
 use crate::transport::timing::{IDLE_CONNECTION_TIMEOUT, MIN_BYTES_PER_SECOND, Slowness};
 
 /// The state of one connection. Times are nanoseconds since `created_at`.

@@ -6,7 +6,7 @@ use std::time::Duration;
 use tokio::sync::Notify;
 use tokio::time::timeout;
 
-use crate::time::SuspendAwareInstant;
+use crate::base::time::SuspendAwareInstant;
 use crate::transport::timing::{HEARTBEAT_TIMEOUT, IDLE_CHECK_INTERVAL, MAX_SHARED_BYTES, MIN_BYTES_PER_SECOND};
 
 /// Servers and proxies send a large message in parts of at least this size.

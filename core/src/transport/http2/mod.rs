@@ -1,4 +1,5 @@
-//! The HTTP/2 connections to an endpoint, and gRPC's message framing. Of the transport, it uses only `timing`.
+//! The HTTP/2 connections to an endpoint, and gRPC's message framing. Of the transport, it uses only `timing`
+//! and `wire`.
 //!
 //! - `target`, `socket`, `tls_alert_stream`, `handshake_pause`: the address of an endpoint; TCP and TLS streams to it
 //! - `dialer`: establishes a connection and runs it

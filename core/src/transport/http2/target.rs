@@ -16,8 +16,8 @@ use tower::BoxError;
 use super::handshake_pause::HandshakePause;
 use super::socket::Socket;
 use super::tls_alert_stream::TlsAlertStream;
-use crate::client_config::{Address, ClientConfig, Tls, TlsMaterial};
-use crate::tasks::Handle;
+use crate::base::client_config::{Address, ClientConfig, Tls, TlsMaterial};
+use crate::base::tasks::Handle;
 use crate::transport::timing::{HANDSHAKE_DIAL_TIMEOUTS, Slowness};
 
 const USER_AGENT: HeaderValue = HeaderValue::from_static(concat!("gocore-etcd/", env!("CARGO_PKG_VERSION")));
@@ -253,8 +253,8 @@ impl Target {
     }
 
     #[cfg(simulation)]
-    async fn open_socket(&self, _: SocketAddr) -> io::Result<Box<dyn crate::simulation::Stream>> {
-        crate::simulation::dial(self.authority.as_str()).await
+    async fn open_socket(&self, _: SocketAddr) -> io::Result<Box<dyn crate::base::simulation::Stream>> {
+        crate::base::simulation::dial(self.authority.as_str()).await
     }
 }
 
@@ -265,7 +265,7 @@ pub(in crate::transport) async fn look_up(address: &Address) -> io::Result<Vec<S
         return Ok(vec![SocketAddr::from(([0; 4], 0))]);
     }
     let mut found = Vec::new();
-    for socket in crate::blocking::look_up(address.authority()).await? {
+    for socket in crate::base::blocking::look_up(address.authority()).await? {
         if !found.contains(&socket) {
             found.push(socket);
         }

@@ -3,7 +3,7 @@
 use std::sync::Mutex;
 
 use super::message_body::OutgoingBody;
-use crate::sync::locked;
+use crate::base::sync::locked;
 
 /// The message of a request until a connection sends it or the caller withdraws it. Only one of them gets it.
 ///

@@ -11,7 +11,7 @@ use super::cluster_vote::UNKNOWN_CLUSTER;
 use crate::transport::error_class::{self, RetryAction};
 use crate::transport::http2::connection::Connection;
 use crate::transport::http2::grpc::FRAME_PREFIX_LEN;
-use crate::wire::{StatusRequest, TxnRequest};
+use crate::transport::wire::{StatusRequest, TxnRequest};
 
 /// The size limit for the status and transaction responses in `fetch`. Each has only a header and a few small fields.
 const MAX_RESPONSE: usize = 64 << 10;

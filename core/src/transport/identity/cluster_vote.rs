@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use crate::time::SuspendAwareInstant;
+use crate::base::time::SuspendAwareInstant;
 
 /// The cluster id that is used for a response that contains none.
 pub(in crate::transport) const UNKNOWN_CLUSTER: u64 = 0;

@@ -13,8 +13,8 @@ use tokio::sync::{Notify, watch};
 use tokio_util::sync::CancellationToken;
 
 use super::cluster_vote::{ClusterVote, Outcome, UNKNOWN_CLUSTER};
-use crate::sync::locked;
-use crate::time::{SuspendAwareInstant, sleep_until};
+use crate::base::sync::locked;
+use crate::base::time::{SuspendAwareInstant, sleep_until};
 
 const LOG: &str = "gocore_etcd_core::transport::our_cluster";
 

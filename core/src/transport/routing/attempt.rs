@@ -4,7 +4,7 @@
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex};
 
-use crate::sync::locked;
+use crate::base::sync::locked;
 use crate::transport::endpoints::endpoint::Endpoint;
 use crate::transport::endpoints::health::{EndpointId, HealthSignal};
 use crate::transport::endpoints::traffic_class::TrafficClass;

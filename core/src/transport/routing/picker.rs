@@ -14,7 +14,7 @@ use std::time::Duration;
 use arc_swap::ArcSwap;
 
 use super::stream_affinity::StreamAffinity;
-use crate::time::SuspendAwareInstant;
+use crate::base::time::SuspendAwareInstant;
 use crate::transport::endpoints::endpoint::{CheckReason, Endpoint};
 use crate::transport::endpoints::health::{EndpointId, HealthState, Rank};
 use crate::transport::endpoints::shared_state::SharedState;

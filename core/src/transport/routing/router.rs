@@ -32,7 +32,7 @@ use crate::transport::http2::grpc;
 use crate::transport::http2::message_body::{Incoming, OutgoingBody};
 use crate::transport::identity::cluster_id;
 use crate::transport::timing::SILENCE_TIMEOUT;
-use crate::wire::Method;
+use crate::transport::wire::Method;
 
 /// What all requests of a client share.
 pub(in crate::transport) struct Router {

@@ -18,9 +18,9 @@ use tonic::client::Grpc;
 use tonic::{Request, Response, Status, Streaming};
 use tonic_prost::ProstCodec;
 
-use crate::error::{Error, ErrorKind, Result};
-use crate::tasks::Tasks;
-use crate::time::Deadline;
+use crate::base::error::{Error, ErrorKind, Result};
+use crate::base::tasks::Tasks;
+use crate::base::time::Deadline;
 use crate::transport::endpoints::health::{EndpointId, HealthState};
 use crate::transport::endpoints::traffic_class::{KEEP_ALIVE, TrafficClass};
 use crate::transport::error_class;
@@ -30,7 +30,7 @@ use crate::transport::routing::attempt::Attempt;
 use crate::transport::routing::router::{Router, route};
 use crate::transport::timing::QUICK_ROUND_TRIP;
 use crate::transport::token::TokenVersion;
-use crate::wire::{LeaseKeepAliveRequest, LeaseKeepAliveResponse};
+use crate::transport::wire::{LeaseKeepAliveRequest, LeaseKeepAliveResponse};
 
 const LOG: &str = "gocore_etcd_core::transport::keep_alive_stream";
 

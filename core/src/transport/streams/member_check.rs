@@ -17,7 +17,7 @@ use futures_util::StreamExt;
 use futures_util::stream::FuturesUnordered;
 use http_body::{Body, Frame};
 
-use crate::time::Backoff;
+use crate::base::time::Backoff;
 use crate::transport::endpoints::probe;
 use crate::transport::endpoints::traffic_class::WATCH;
 use crate::transport::handle::Transport;
@@ -26,7 +26,7 @@ use crate::transport::http2::message_body::OutgoingBody;
 use crate::transport::http2::unsent_message::UnsentMessage;
 use crate::transport::routing::attempt::AttemptTarget;
 use crate::transport::timing::{MEMBER_CHECK_INTERVAL, SILENCE_TIMEOUT};
-use crate::wire::WatchRequest;
+use crate::transport::wire::WatchRequest;
 
 /// The limit on the unanswered requests of one check.
 const MAX_IN_FLIGHT: usize = 4;

@@ -8,8 +8,8 @@ use tonic::{Code, Status};
 use tower::BoxError;
 use tower::util::BoxCloneSyncService;
 
-use crate::error::{Error, ErrorKind, Result};
-use crate::time::Deadline;
+use crate::base::error::{Error, ErrorKind, Result};
+use crate::base::time::Deadline;
 use crate::transport::endpoints::traffic_class::TrafficClass;
 use crate::transport::error_class;
 use crate::transport::handle::Transport;

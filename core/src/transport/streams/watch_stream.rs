@@ -22,8 +22,8 @@ use tonic::{Request, Response, Status, Streaming};
 use tonic_prost::{ProstCodec, ProstEncoder};
 
 use super::member_check;
-use crate::error::Result;
-use crate::time::{Deadline, SuspendAwareInstant, jittered};
+use crate::base::error::Result;
+use crate::base::time::{Deadline, SuspendAwareInstant, jittered};
 use crate::transport::endpoints::health::{EndpointId, Health, HealthSignal, HealthState};
 use crate::transport::endpoints::traffic_class::{TrafficClass, WATCH};
 use crate::transport::error_class;
@@ -32,7 +32,7 @@ use crate::transport::routing::attempt::Attempt;
 use crate::transport::routing::router::{Router, route};
 use crate::transport::timing::{MEMBER_CHECK_INTERVAL, PROXY_CHECK_INTERVAL, SILENCE_TIMEOUT};
 use crate::transport::token::TokenVersion;
-use crate::wire::{MAX_RESPONSE_BYTES, WatchRequest, WatchResponse};
+use crate::transport::wire::{MAX_RESPONSE_BYTES, WatchRequest, WatchResponse};
 
 const OP: &str = "watch";
 

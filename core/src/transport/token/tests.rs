@@ -9,10 +9,10 @@ use tokio::sync::watch;
 use zeroize::Zeroizing;
 
 use super::{AuthOutcome, Refusal, Tokens};
-use crate::client_config::{Credentials, Password};
-use crate::error::{Error, ErrorKind};
-use crate::tasks::Tasks;
-use crate::time::{Deadline, SuspendAwareInstant};
+use crate::base::client_config::{Credentials, Password};
+use crate::base::error::{Error, ErrorKind};
+use crate::base::tasks::Tasks;
+use crate::base::time::{Deadline, SuspendAwareInstant};
 
 fn tokens() -> (Arc<Tokens>, Tasks) {
     let password = Password::Literal(Zeroizing::new("secret".to_string()));

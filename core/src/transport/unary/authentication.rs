@@ -17,14 +17,14 @@ use zeroize::Zeroizing;
 
 use super::retry::Call;
 use super::retry_policy::CallKind;
-use crate::client_config::Password;
-use crate::error::{Error, ErrorKind, Result};
-use crate::time::{Deadline, SuspendAwareInstant, jittered, sleep_until};
+use crate::base::client_config::Password;
+use crate::base::error::{Error, ErrorKind, Result};
+use crate::base::time::{Deadline, SuspendAwareInstant, jittered, sleep_until};
 use crate::transport::error_class;
 use crate::transport::handle::{Inner, Transport};
 use crate::transport::timing::doubled;
 use crate::transport::token::{AuthOutcome, Login, TokenVersion};
-use crate::wire::AuthenticateRequest;
+use crate::transport::wire::AuthenticateRequest;
 
 const LOG: &str = "gocore_etcd_core::transport::authentication";
 

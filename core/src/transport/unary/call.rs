@@ -7,10 +7,10 @@ use tracing::Instrument;
 
 use super::retry::{Call, Outcome};
 use super::retry_policy::RetryPolicy;
-use crate::error::{ErrorKind, Result, printable};
-use crate::time::SuspendAwareInstant;
+use crate::base::error::{ErrorKind, Result, printable};
+use crate::base::time::SuspendAwareInstant;
 use crate::transport::handle::Transport;
-use crate::wire::{Method, Request};
+use crate::transport::wire::{Method, Request};
 
 const LOG: &str = "gocore_etcd_core::transport::call";
 

@@ -7,7 +7,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::task::Poll;
 
 use super::retry_policy::{CallKind, MAX_ATTEMPTS};
-use crate::time::SuspendAwareInstant;
+use crate::base::time::SuspendAwareInstant;
 use crate::transport::endpoints::endpoint::CheckReason;
 use crate::transport::endpoints::health::SlowRequest;
 use crate::transport::http2::message_body::OutgoingBody;

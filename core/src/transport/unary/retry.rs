@@ -16,8 +16,8 @@ use tonic::Status;
 
 use super::in_flight::InFlightAttempts;
 use super::retry_policy::{CallKind, MAX_ATTEMPTS, RetryDecision, RetryPolicy};
-use crate::error::{Error, ErrorKind, Result, printable};
-use crate::time::{Deadline, SuspendAwareInstant, jittered};
+use crate::base::error::{Error, ErrorKind, Result, printable};
+use crate::base::time::{Deadline, SuspendAwareInstant, jittered};
 use crate::transport::endpoints::endpoint::CheckReason;
 use crate::transport::error_class;
 use crate::transport::handle::Transport;
@@ -26,7 +26,7 @@ use crate::transport::http2::message_body::OutgoingBody;
 use crate::transport::routing::router;
 use crate::transport::timing::{QUICK_ROUND_TRIP, SILENCE_TIMEOUT};
 use crate::transport::token::TokenVersion;
-use crate::wire::{Method, Request};
+use crate::transport::wire::{Method, Request};
 
 const LOG: &str = "gocore_etcd_core::transport::retry";
 

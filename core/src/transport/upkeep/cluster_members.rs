@@ -8,9 +8,9 @@ use etcd_client::proto::PbResponseHeader;
 use futures_util::future::select_ok;
 use tokio::task::JoinSet;
 
-use crate::client_config::Address;
-use crate::error::Result;
-use crate::time::{Deadline, jittered};
+use crate::base::client_config::Address;
+use crate::base::error::Result;
+use crate::base::time::{Deadline, jittered};
 use crate::transport::endpoints::health::HealthState;
 use crate::transport::handle::Transport;
 use crate::transport::http2::connection::Connection;
@@ -19,7 +19,7 @@ use crate::transport::identity::cluster_id;
 use crate::transport::identity::cluster_vote::UNKNOWN_CLUSTER;
 use crate::transport::unary::retry::Call;
 use crate::transport::unary::retry_policy::CallKind;
-use crate::wire::MemberListRequest;
+use crate::transport::wire::MemberListRequest;
 
 const LOG: &str = "gocore_etcd_core::transport::cluster_members";
 

@@ -8,8 +8,8 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
-use crate::client_config::Address;
-use crate::time::{Backoff, SuspendAwareInstant};
+use crate::base::client_config::Address;
+use crate::base::time::{Backoff, SuspendAwareInstant};
 use crate::transport::endpoints::endpoint::Endpoint;
 use crate::transport::endpoints::health::HealthState;
 use crate::transport::handle::Transport;

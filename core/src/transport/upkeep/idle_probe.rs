@@ -1,7 +1,7 @@
 //! Checks one endpoint of a client that receives nothing there. So its next request finds an open connection, and its
 //! status does not say `connected` forever.
 
-use crate::time::{SuspendAwareInstant, jittered, sleep_until};
+use crate::base::time::{SuspendAwareInstant, jittered, sleep_until};
 use crate::transport::endpoints::endpoint::{CheckReason, Endpoint};
 use crate::transport::endpoints::health::HealthState;
 use crate::transport::handle::Transport;

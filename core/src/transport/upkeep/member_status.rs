@@ -10,14 +10,14 @@ use futures_util::stream::FuturesUnordered;
 use prost::Message;
 
 use super::cluster_members::connections_to_host;
-use crate::client_config::Address;
-use crate::time::Deadline;
+use crate::base::client_config::Address;
+use crate::base::time::Deadline;
 use crate::transport::error_class::{is_stale_token, root_message};
 use crate::transport::handle::Transport;
 use crate::transport::http2::connection::Connection;
 use crate::transport::unary::retry::Call;
 use crate::transport::unary::retry_policy::CallKind;
-use crate::wire::{Request, StatusRequest};
+use crate::transport::wire::{Request, StatusRequest};
 
 /// The most addresses that are queried, so that a faulty member list cannot cause an unbounded number of connections.
 const MAX_ADDRESSES: usize = 64;

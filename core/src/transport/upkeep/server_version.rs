@@ -3,13 +3,13 @@
 
 use std::time::Duration;
 
-use crate::error::ErrorKind;
-use crate::time::{Backoff, Deadline};
+use crate::base::error::ErrorKind;
+use crate::base::time::{Backoff, Deadline};
 use crate::transport::handle::Transport;
 use crate::transport::server_features::ServerFeatures;
 use crate::transport::unary::retry::Call;
 use crate::transport::unary::retry_policy::CallKind;
-use crate::wire::StatusRequest;
+use crate::transport::wire::StatusRequest;
 
 const LOG: &str = "gocore_etcd_core::transport::server_version";
 

@@ -5,7 +5,7 @@
 
 use tokio::time::sleep;
 
-use crate::time::{Deadline, SuspendAwareInstant};
+use crate::base::time::{Deadline, SuspendAwareInstant};
 use crate::transport::endpoints::overtaking::{
     PAUSE_BEFORE_READ, READS_WITHOUT_TOKEN, allowed_silence, silence_after_answer,
 };

@@ -1,11 +1,11 @@
 //! The condition that a version is the newest, and undoing a save on condition that it is the last.
 
 use super::copy;
+use crate::base::error::{ErrorKind, Result};
 use crate::config::etcd::EtcdSource;
 use crate::config::etcd::leaves::StoredState;
 use crate::config::etcd::saved::{RecordResult, Saved};
-use crate::error::{ErrorKind, Result};
-use crate::kv_client::KvClient;
+use crate::protocol::kv_client::KvClient;
 
 impl EtcdSource {
     /// Fails with Conflict if the source may only replace a certain version, and `stored` is not that, or a newer one

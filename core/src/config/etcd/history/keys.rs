@@ -3,7 +3,7 @@
 
 use std::sync::Arc;
 
-use crate::keyspace::{Keyspace, escaped};
+use crate::base::keyspace::{Keyspace, escaped};
 
 /// The prefix of one history, with the last slash. Numbers have a fixed width, so that keys sort by version.
 #[derive(Clone, Debug)]

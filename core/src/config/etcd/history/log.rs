@@ -10,10 +10,10 @@ use serde::{Deserialize, Serialize};
 
 use super::copy;
 use super::keys::HistoryKeys;
+use crate::base::error::{Error, Result};
+use crate::base::keyspace::prefix_end;
 use crate::config::etcd::leaves::{Leaves, StoredState};
-use crate::error::{Error, Result};
-use crate::keyspace::prefix_end;
-use crate::kv_client::{Cmp, Compare, KeyValue, Op, Range};
+use crate::protocol::kv_client::{Cmp, Compare, KeyValue, Op, Range};
 
 const DEFAULT_MAX_VERSIONS: usize = 100;
 const DEFAULT_MAX_BYTES: u64 = 8 << 20;

@@ -2,10 +2,10 @@
 //! revisions. The leaves of a state are its stored keys and values. `copy` encodes them as a recorded version does.
 
 use super::{RollbackTarget, copy};
+use crate::base::error::{ErrorKind, Result};
 use crate::config::etcd::leaves::StoredState;
 use crate::config::etcd::{EtcdSource, read};
-use crate::error::{ErrorKind, Result};
-use crate::kv_client::{KvClient, Range};
+use crate::protocol::kv_client::{KvClient, Range};
 
 /// How many saves without a change are skipped in etcd's revisions.
 const MAX_SKIPPED_SAVES: usize = 100;

@@ -12,16 +12,16 @@ use super::keys::HistoryKeys;
 use futures_util::future::join;
 
 use super::log::{Addition, HistoryOptions, Log, Record};
+use crate::base::error::{Error, ErrorKind, Result};
+use crate::base::keyspace::Keyspace;
+use crate::base::sync::locked;
+use crate::base::time::unix_seconds;
 use crate::config::etcd::leaves::{Leaves, StoredState};
 use crate::config::etcd::plan::SavePlan;
 use crate::config::etcd::save::is_too_large;
 use crate::config::etcd::saved::{RecordResult, Saved};
 use crate::config::etcd::{EtcdSource, read};
-use crate::error::{Error, ErrorKind, Result};
-use crate::keyspace::Keyspace;
-use crate::kv_client::{Cmp, Compare, KvClient, Op, OpResult, Range, Txn};
-use crate::sync::locked;
-use crate::time::unix_seconds;
+use crate::protocol::kv_client::{Cmp, Compare, KvClient, Op, OpResult, Range, Txn};
 use crate::transport::CallKind;
 
 /// The maximum size of one part of a copy, and of all copies that are sent in the save's own transaction.

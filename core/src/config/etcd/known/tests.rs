@@ -1,8 +1,8 @@
 use super::*;
-use crate::cache::Cache;
-use crate::client_config::ClientConfig;
-use crate::kv_client::KeyValue;
-use crate::tasks::Tasks;
+use crate::base::client_config::ClientConfig;
+use crate::base::tasks::Tasks;
+use crate::client::cache::Cache;
+use crate::protocol::kv_client::KeyValue;
 
 const PREFIX: &str = "/a/";
 

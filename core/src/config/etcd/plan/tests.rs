@@ -6,8 +6,8 @@ use super::*;
 use crate::config::value::tests::any_value;
 use crate::config::value::{Map, Value};
 use crate::config::yaml::write_inline;
-use crate::kv_client::KeyValue;
-use crate::wire::{self, CompareResult, CompareTarget, CompareValue, Operation, TxnRequest};
+use crate::protocol::kv_client::KeyValue;
+use crate::transport::wire::{self, CompareResult, CompareTarget, CompareValue, Operation, TxnRequest};
 
 const PREFIX: &str = "/p/config/c/";
 

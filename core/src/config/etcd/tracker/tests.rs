@@ -1,7 +1,7 @@
 use super::*;
-use crate::error::ErrorKind;
-use crate::kv_client::KeyValue;
-use crate::watch::Snapshot;
+use crate::base::error::ErrorKind;
+use crate::protocol::kv_client::KeyValue;
+use crate::protocol::watch::Snapshot;
 
 const PREFIX: &str = "/p/config/c/";
 

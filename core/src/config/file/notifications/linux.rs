@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use inotify::{EventMask, Inotify, WatchDescriptor, WatchMask, Watches};
 
 use super::Event;
-use crate::blocking;
+use crate::base::blocking;
 
 /// Everything but reads, which include our own.
 const CHANGES: WatchMask =

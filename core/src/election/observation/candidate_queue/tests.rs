@@ -1,7 +1,7 @@
 use proptest::prelude::*;
 
 use super::*;
-use crate::watch::Snapshot;
+use crate::protocol::watch::Snapshot;
 
 const QUEUE: &str = "/e/k/";
 

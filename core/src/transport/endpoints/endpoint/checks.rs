@@ -13,9 +13,9 @@ use futures_util::future::join_all;
 use tokio::sync::Notify;
 
 use super::Endpoint;
-use crate::error::ErrorKind;
-use crate::sync::locked;
-use crate::time::{Deadline, SuspendAwareInstant};
+use crate::base::error::ErrorKind;
+use crate::base::sync::locked;
+use crate::base::time::{Deadline, SuspendAwareInstant};
 use crate::transport::endpoints::health::{HealthSignal, HealthState, Verdict};
 use crate::transport::endpoints::probe::{self, MAX_RESPONSE_BYTES};
 use crate::transport::error_class;
@@ -24,7 +24,7 @@ use crate::transport::http2::grpc;
 use crate::transport::identity::cluster_id;
 use crate::transport::timing::{QUICK_ROUND_TRIP, SILENCE_TIMEOUT};
 use crate::transport::token::TokenVersion;
-use crate::wire::{Request, TxnRequest};
+use crate::transport::wire::{Request, TxnRequest};
 
 /// So many requests reach each member behind a proxy that uses round robin.
 const MAX_MEMBERS: usize = 5;

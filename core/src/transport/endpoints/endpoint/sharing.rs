@@ -9,8 +9,8 @@ use std::sync::Mutex;
 use tokio::sync::Notify;
 
 use super::Endpoint;
-use crate::sync::locked;
-use crate::time::Deadline;
+use crate::base::sync::locked;
+use crate::base::time::Deadline;
 use crate::transport::endpoints::traffic_class::TrafficClass;
 use crate::transport::http2::connection::Connection;
 use crate::transport::timing::SHARING_PAUSE;

@@ -7,7 +7,7 @@
 use std::time::Duration;
 
 use super::events::{Answer, HealthSignal, HealthState, Verdict};
-use crate::time::SuspendAwareInstant;
+use crate::base::time::SuspendAwareInstant;
 use crate::transport::timing::{
     MAX_PROBE_PAUSE, MIN_PROBE_PAUSE, NO_QUORUM_TIMEOUT, QUICK_ROUND_TRIP, REQUESTED_PROBE_INTERVAL, doubled,
 };

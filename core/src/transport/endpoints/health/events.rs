@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use crate::time::SuspendAwareInstant;
+use crate::base::time::SuspendAwareInstant;
 
 /// Identifies an endpoint for the lifetime of the client. Numbers are not reused.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]

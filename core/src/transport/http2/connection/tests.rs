@@ -14,7 +14,7 @@ use tokio::time::timeout;
 
 use self::peer::*;
 use super::*;
-use crate::client_config::{Address, ClientConfig, TlsConfig};
+use crate::base::client_config::{Address, ClientConfig, TlsConfig};
 use crate::transport::http2::failure::{is_connect_error, is_unsent};
 use crate::transport::http2::target::ConnectionSettings;
 

@@ -7,7 +7,7 @@ use tokio::task::JoinHandle;
 use tokio::time::{advance, sleep};
 
 use super::*;
-use crate::client_config::{Address, ClientConfig};
+use crate::base::client_config::{Address, ClientConfig};
 use crate::transport::http2::target::{ConnectionSettings, Target};
 
 const INTERVAL: Duration = Duration::from_secs(5);

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use proptest::prelude::*;
 
 use super::{EndpointId, Picker, best};
-use crate::client_config::{Address, ClientConfig};
+use crate::base::client_config::{Address, ClientConfig};
 use crate::transport::endpoints::endpoint::Endpoint;
 use crate::transport::endpoints::health::HealthSignal;
 use crate::transport::endpoints::shared_state::SharedState;

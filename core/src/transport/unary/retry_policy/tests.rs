@@ -10,7 +10,7 @@
 use proptest::prelude::*;
 
 use super::{CallKind, MAX_ATTEMPTS, RetryDecision, RetryPolicy};
-use crate::error::ErrorKind;
+use crate::base::error::ErrorKind;
 use crate::transport::error_class::{ErrorClass, RetryAction, SendOutcome};
 
 fn class(outcome: SendOutcome, action: RetryAction) -> ErrorClass {

@@ -10,7 +10,7 @@ use tokio::time::timeout;
 use tower::BoxError;
 
 use super::{Connection, Incoming, OutgoingBody, UnsentMessage};
-use crate::client_config::{Address, ClientConfig};
+use crate::base::client_config::{Address, ClientConfig};
 use crate::transport::http2::target::ConnectionSettings;
 
 pub(in crate::transport) const LONG_TIMEOUT: Duration = Duration::from_secs(30);

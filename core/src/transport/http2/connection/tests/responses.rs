@@ -103,7 +103,7 @@ async fn the_error_page_of_a_proxy_is_never_decoded_as_a_message() {
 
 #[tokio::test]
 async fn an_http_status_is_never_taken_for_a_response_of_etcd() {
-    use crate::error::ErrorKind::{ResourceExhausted, Unavailable};
+    use crate::base::error::ErrorKind::{ResourceExhausted, Unavailable};
     for number in [204, 401, 403, 404, 405, 413, 429, 500, 502, 503, 504] {
         let head = [&[8, 3], number.to_string().as_bytes()].concat();
         let status = read_response_with_head(&head, &[b"<html>"], &[]).await.0.unwrap_err();

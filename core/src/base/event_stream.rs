@@ -1,0 +1,87 @@
+//! Watches, observers and other sources of changes as a [`Stream`].
+
+use std::fmt;
+use std::pin::Pin;
+use std::sync::{Mutex, PoisonError};
+use std::task::{Context, Poll};
+
+use futures_core::{FusedStream, Stream};
+use futures_util::stream::{BoxStream, Fuse, StreamExt, unfold};
+
+use crate::base::error::{ErrorKind, Result};
+use crate::base::sync::locked;
+
+/// What `into_stream` returns: the results of a watch's `next`, as a [`Stream`] that is `Send` and `Unpin`.
+///
+/// It ends when the client is closed, without the error Closed, and after the error Compacted of a lossless watch. After
+/// any other error it continues. No item is lost if the future that waits for it is dropped.
+///
+/// The stream of a [manager's changes](crate::config::ManagerChanges) ends only when the manager is dropped or reset,
+/// because its sources need not have a client.
+///
+/// # Examples
+/// ```no_run
+/// # async fn example(client: gocore_etcd_core::Client) -> gocore_etcd_core::Result<()> {
+/// use futures_util::StreamExt;
+///
+/// let mut events = client.watch_service("billing")?.into_stream().take(3);
+/// while let Some(event) = events.next().await {
+///     println!("{:?}", event?);
+/// }
+/// # Ok(())
+/// # }
+/// ```
+#[must_use = "the watch ends when its stream is dropped"]
+pub struct EventStream<T>(
+    /// The mutex only makes the stream `Sync`. Polling does not lock it.
+    Mutex<Fuse<BoxStream<'static, T>>>,
+);
+
+impl<T: 'static> EventStream<T> {
+    /// The results of `next` until the first None. `next` also gives `source` back.
+    pub(crate) fn new<S, F>(source: S, next: fn(S) -> F) -> Self
+    where
+        S: Send + 'static,
+        F: Future<Output = Option<(T, S)>> + Send + 'static,
+    {
+        Self(Mutex::new(unfold(source, next).boxed().fuse()))
+    }
+}
+
+impl<T: 'static> EventStream<Result<T>> {
+    /// The results of `next` until an error says that no other follows. `next` also gives `source` back.
+    pub(crate) fn of_results<S, F>(source: S, next: fn(S) -> F) -> Self
+    where
+        S: Send + 'static,
+        F: Future<Output = (Result<T>, S)> + Send + 'static,
+    {
+        Self::new(Some((source, next)), |state| async move {
+            let (source, next) = state?;
+            match next(source).await {
+                (Err(error), _) if error.kind() == ErrorKind::Closed => None,
+                (Err(error), _) if error.kind() == ErrorKind::Compacted => Some((Err(error), None)),
+                (result, source) => Some((result, Some((source, next)))),
+            }
+        })
+    }
+}
+
+impl<T> Stream for EventStream<T> {
+    type Item = T;
+
+    fn poll_next(self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<Option<T>> {
+        self.get_mut().0.get_mut().unwrap_or_else(PoisonError::into_inner).poll_next_unpin(context)
+    }
+}
+
+impl<T> FusedStream for EventStream<T> {
+    fn is_terminated(&self) -> bool {
+        locked(&self.0).is_terminated()
+    }
+}
+
+impl<T> fmt::Debug for EventStream<T> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("EventStream").finish_non_exhaustive()
+    }
+}

@@ -1,0 +1,190 @@
+use std::sync::atomic::{AtomicUsize, Ordering};
+
+use super::writer::RETRY_DELAY;
+use super::*;
+use crate::protocol::kv_client::{KeyValue, Snapshot};
+
+fn config(directory: &std::path::Path) -> ClientConfig {
+    ClientConfig::new(["127.0.0.1:1"]).lazy(true).cache_dir(directory)
+}
+
+fn range(config: &ClientConfig, tasks: &Tasks) -> CachedRange {
+    Cache::new(config, &config.resolve().unwrap().addresses, tasks).range("/a/")
+}
+
+fn snapshot(revision: i64) -> Snapshot {
+    let (key, value) = (b"/a/b".to_vec(), revision.to_string().into_bytes());
+    let kv = KeyValue { key, value, create_revision: revision, mod_revision: revision, version: 1, lease: 0 };
+    Snapshot { revision, kvs: vec![kv] }
+}
+
+fn stamp(revision: i64) -> ResponseStamp {
+    ResponseStamp::new(revision, SuspendAwareInstant::ZERO)
+}
+
+fn lazy_snapshot(revision: i64) -> LazySnapshot {
+    LazySnapshot::new(false, move || snapshot(revision))
+}
+
+/// The revision that a new client would start from while etcd is unavailable.
+async fn revision_on_disk(config: &ClientConfig) -> Option<i64> {
+    fallback_revision(&range(config, &Tasks::new())).await
+}
+
+async fn fallback_revision(range: &CachedRange) -> Option<i64> {
+    let unavailable = async { Err::<(), _>(Error::new(ErrorKind::Unavailable, "test").with_retryable(true)) };
+    match range.fallback().or_cached(unavailable).await {
+        Ok(ResponseOrCached::Cached(cached)) => Some(cached.snapshot.revision),
+        _ => None,
+    }
+}
+
+async fn close(tasks: &Tasks) {
+    tasks.shut_down(Duration::from_secs(60));
+    tasks.ended().await;
+}
+
+#[tokio::test]
+async fn many_changes_are_one_write_and_closing_does_not_lose_the_last() {
+    let directory = tempfile::tempdir().unwrap();
+    let (config, tasks, written) = (config(directory.path()), Tasks::new(), Arc::new(Mutex::new(Vec::new())));
+    let cached = range(&config, &tasks);
+    for revision in 1..=1000 {
+        let written = Arc::clone(&written);
+        let state = LazySnapshot::new(false, move || {
+            locked(&written).push(revision);
+            snapshot(revision)
+        });
+        cached.persist(stamp(revision), state);
+    }
+    close(&tasks).await;
+    assert_eq!(*locked(&written), [1000]);
+    assert_eq!(revision_on_disk(&config).await, Some(1000));
+    assert_eq!(revision_on_disk(&config.clone().lazy(false)).await, None);
+    assert_eq!(revision_on_disk(&config.clone().user("other", "")).await, None);
+}
+
+#[tokio::test]
+async fn a_client_that_has_had_a_response_never_gets_an_older_state() {
+    let directory = tempfile::tempdir().unwrap();
+    let (config, tasks) = (config(directory.path()), Tasks::new());
+    // `managed` selects the cache file that a configuration manager uses.
+    range(&config, &tasks).managed().persist(stamp(1), lazy_snapshot(1));
+    close(&tasks).await;
+    let cache = Cache::new(&config, &config.resolve().unwrap().addresses, &Tasks::new());
+    assert_eq!(fallback_revision(&cache.range("/a/").managed()).await, Some(1));
+    cache.range("/a/").record_response(stamp(3), &lazy_snapshot(3));
+    cache.range("/a/").record_response(stamp(2), &lazy_snapshot(2));
+    assert_eq!(fallback_revision(&cache.range("/a/").managed()).await, Some(3));
+
+    (0..MAX_RANGES).for_each(|number| drop(cache.range(&format!("/b/{number}/"))));
+    assert!(locked(&cache.0.as_ref().unwrap().ranges).by_prefix.len() < MAX_RANGES);
+    assert_eq!(
+        fallback_revision(&cache.range("/a/").managed()).await,
+        None,
+        "the response is forgotten, but not that there was one"
+    );
+}
+
+#[tokio::test]
+async fn a_deleted_file_that_the_client_has_only_read_is_written_again_unless_access_was_denied() {
+    let directory = tempfile::tempdir().unwrap();
+    let (config, tasks) = (config(&directory.path().join("cache")), Tasks::new());
+    range(&config, &tasks).persist(stamp(1), lazy_snapshot(1));
+    close(&tasks).await;
+    for is_denied in [false, true] {
+        let tasks = Tasks::new();
+        let cached = range(&config, &tasks);
+        if is_denied {
+            cached.clear_if_denied(&Error::new(ErrorKind::PermissionDenied, "test"));
+        }
+        assert_eq!(fallback_revision(&cached).await.is_none(), is_denied);
+        std::fs::remove_dir_all(directory.path().join("cache")).unwrap();
+        close(&tasks).await;
+        assert_eq!(revision_on_disk(&config).await.is_none(), is_denied);
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_deleted_file_is_written_again_while_the_client_runs_and_when_it_closes() {
+    let directory = tempfile::tempdir().unwrap();
+    let (config, tasks) = (config(&directory.path().join("cache")), Tasks::new());
+    range(&config, &tasks).persist(stamp(1), lazy_snapshot(1));
+    for _ in 0..2 {
+        tokio::time::sleep(5 * CHECK_INTERVAL).await;
+        assert_eq!(revision_on_disk(&config).await, Some(1));
+        std::fs::remove_dir_all(directory.path().join("cache")).unwrap();
+    }
+    close(&tasks).await;
+    assert_eq!(revision_on_disk(&config).await, Some(1));
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_failed_write_is_retried() {
+    let directory = tempfile::tempdir().unwrap();
+    let (obstacle, tasks) = (directory.path().join("file"), Tasks::new());
+    std::fs::write(&obstacle, "").unwrap();
+    let config = config(&obstacle.join("cache"));
+    range(&config, &tasks).persist(stamp(1), lazy_snapshot(1));
+    tokio::time::sleep(Duration::from_secs(10)).await;
+    assert_eq!(revision_on_disk(&config).await, None);
+    std::fs::remove_file(&obstacle).unwrap();
+    tokio::time::sleep(2 * RETRY_DELAY).await;
+    assert_eq!(revision_on_disk(&config).await, Some(1));
+    close(&tasks).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_state_that_is_too_large_is_encoded_once() {
+    let directory = tempfile::tempdir().unwrap();
+    let (tasks, encoded) = (Tasks::new(), Arc::new(AtomicUsize::new(0)));
+    let count = Arc::clone(&encoded);
+    range(&config(directory.path()), &tasks).persist(
+        stamp(1),
+        LazySnapshot::new(false, move || {
+            count.fetch_add(1, Ordering::Relaxed);
+            let mut snapshot = snapshot(1);
+            snapshot.kvs[0].value = vec![0; 32 << 20];
+            snapshot
+        }),
+    );
+    tokio::time::sleep(5 * RETRY_DELAY).await;
+    close(&tasks).await;
+    assert_eq!(encoded.load(Ordering::Relaxed), 1);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_program_that_starts_several_things_waits_for_etcd_once() {
+    let directory = tempfile::tempdir().unwrap();
+    let (config, tasks) = (config(directory.path()), Tasks::new());
+    range(&config, &tasks).persist(stamp(1), lazy_snapshot(1));
+    close(&tasks).await;
+    let cached = range(&config, &Tasks::new());
+    let time_to_start = async || {
+        let started = tokio::time::Instant::now();
+        cached.fallback().cached_when_overdue().await;
+        started.elapsed()
+    };
+    assert!(time_to_start().await >= Duration::from_millis(500));
+    assert!(time_to_start().await < Duration::from_millis(300));
+    let mut fallback = cached.fallback();
+    fallback.cached_when_overdue().await;
+    fallback.cancel();
+    assert!(time_to_start().await >= Duration::from_millis(500), "etcd has answered");
+}
+
+#[tokio::test]
+async fn a_client_without_permission_never_starts_from_the_cache() {
+    let directory = tempfile::tempdir().unwrap();
+    let (config, tasks) = (config(directory.path()), Tasks::new());
+    let cached = range(&config, &tasks);
+    cached.persist(stamp(1), lazy_snapshot(1));
+    close(&tasks).await;
+    let refused = || Error::new(ErrorKind::PermissionDenied, "test");
+    let response = cached.fallback().or_cached(async { Err::<(), _>(refused()) }).await;
+    assert_eq!(response.err().map(|error| error.kind()), Some(ErrorKind::PermissionDenied));
+    let tasks = Tasks::new();
+    range(&config, &tasks).clear_if_denied(&refused());
+    close(&tasks).await;
+    assert_eq!(revision_on_disk(&config).await, None);
+}

@@ -1,0 +1,337 @@
+//! The owner of a lock or leadership: whether it still holds it, and how it is released.
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
+
+use tokio_util::sync::CancellationToken;
+
+use super::queue_entry::QueueEntry;
+use super::{AcquireRequest, ContenderQueue};
+use crate::base::error::{Error, ErrorKind, Result};
+use crate::base::loss_reason::LossReason;
+use crate::base::monitoring::{StatusGuard, StatusSource};
+use crate::base::time::{Deadline, jittered};
+use crate::protocol::kv_client::{Cmp, Compare, Guard, WRITE_RESPONSE_TIMEOUT};
+use crate::protocol::lease_client::{Lease, LeaseEnd};
+use crate::protocol::watch::{OWN_KEY_WATCH_DELAY, Watches};
+use crate::transport::CallKind;
+
+mod work;
+mod writes;
+
+const LOG: &str = "gocore_etcd_core::lock_queue::owner";
+
+/// The owner of a lock or leadership.
+pub(crate) struct Owner {
+    key: String,
+    /// The owner's own key in the queue.
+    contender_key: String,
+    create_revision: i64,
+    state: Arc<OwnershipState>,
+    contenders: ContenderQueue,
+    release: tokio::sync::Mutex<Release>,
+    /// Cancelled once the key is gone after a release.
+    withdrawn: CancellationToken,
+    lease: Lease,
+    _status_guard: StatusGuard,
+}
+
+/// The entry of an owner in the client's status.
+struct StatusEntry {
+    key: String,
+    state: Arc<OwnershipState>,
+    lease: Lease,
+}
+
+impl StatusSource for StatusEntry {
+    fn key(&self) -> String {
+        self.key.clone()
+    }
+
+    fn state(&self) -> &'static str {
+        match self.state.released_or_deleted.load(Ordering::Acquire) {
+            true if self.state.released.load(Ordering::Acquire) => "released",
+            true => "lost",
+            false => self.lease.state(),
+        }
+    }
+}
+
+/// The state of an ownership, apart from its lease.
+#[derive(Debug)]
+struct OwnershipState {
+    /// Whether it was released or its key was deleted.
+    released_or_deleted: AtomicBool,
+    /// Whether the key was deleted by another client before the lease expired.
+    key_gone: AtomicBool,
+    /// Whether it was released while it was held.
+    released: AtomicBool,
+    /// Cancelled when the lease is lost or the ownership ends for another reason.
+    ended: CancellationToken,
+    /// Cancelled once the key is known to be gone, whoever has deleted it.
+    key_removed: CancellationToken,
+}
+
+impl OwnershipState {
+    fn mark_released(&self) {
+        if !self.ended.is_cancelled() {
+            self.released.store(true, Ordering::Release);
+        }
+        self.end();
+    }
+
+    /// Records that the key is gone. If the ownership has already ended or the lease is lost, that is the reason, and
+    /// not a delete by another client.
+    fn mark_key_gone(&self, lease: &Lease) {
+        if !self.ended.is_cancelled() && lease.is_held() {
+            self.key_gone.store(true, Ordering::Release);
+        }
+        self.key_removed.cancel();
+        self.end();
+    }
+
+    fn end(&self) {
+        self.released_or_deleted.store(true, Ordering::Release);
+        self.ended.cancel();
+    }
+
+    /// Why an ownership that has ended was lost. None if it was released.
+    fn loss_reason(&self, lease: &Lease) -> Option<LossReason> {
+        if self.key_gone.load(Ordering::Acquire) {
+            return Some(LossReason::Deleted);
+        }
+        (!self.released.load(Ordering::Acquire)).then(|| lease.loss_reason())
+    }
+}
+
+struct Release {
+    /// None once the release has begun. If the release does not finish, dropping the entry withdraws the key.
+    entry: Option<QueueEntry>,
+    result: Option<Result<()>>,
+}
+
+impl Owner {
+    /// The owner, once its entry is first in the queue. `revision` is the create revision of its key.
+    ///
+    /// # Errors
+    /// `Lost` if the lease was lost by then.
+    pub(super) fn new(entry: QueueEntry, request: AcquireRequest<'_>, revision: i64) -> Result<Self> {
+        let AcquireRequest { op, kind, key, .. } = request;
+        let session = entry.session()?;
+        let lease = session.lease().clone();
+        if !lease.is_held() {
+            return Err(session.lost_error(op, key));
+        }
+        let contenders = entry.client_state.clone();
+        let ended = lease.lost_token().child_token();
+        let state = Arc::new(OwnershipState {
+            released_or_deleted: AtomicBool::new(false),
+            key_gone: AtomicBool::new(false),
+            released: AtomicBool::new(false),
+            ended,
+            key_removed: entry.gone_token().child_token(),
+        });
+        let contender = entry.key.clone();
+        let ContenderQueue { tasks, watches, kv_client, .. } = &contenders;
+        let monitor = kv_client.transport().monitor().clone();
+        let status_entry = StatusEntry { key: key.to_owned(), state: state.clone(), lease: lease.clone() };
+        let _status_guard = monitor.add_status_entry(kind, Arc::new(status_entry));
+        let watching = watch_own_key(state.clone(), lease.clone(), watches.clone(), contender.clone(), revision);
+        let (task_state, task_lease) = (state.clone(), lease.clone());
+        tasks.spawn(async move {
+            watching.await;
+            if let Some(reason) = task_state.loss_reason(&task_lease) {
+                monitor.metrics().record_loss(kind, reason);
+            }
+        });
+        let withdrawn = entry.gone_token();
+        let release = tokio::sync::Mutex::new(Release { entry: Some(entry), result: None });
+        Ok(Self {
+            key: key.to_owned(),
+            contender_key: contender,
+            create_revision: revision,
+            state,
+            contenders,
+            release,
+            withdrawn,
+            lease,
+            _status_guard,
+        })
+    }
+
+    /// The lock's or election's key.
+    pub(crate) fn key(&self) -> &str {
+        &self.key
+    }
+
+    /// The fencing token: the create revision of the owner's key, which is higher for every later owner.
+    pub(crate) fn token(&self) -> i64 {
+        self.create_revision
+    }
+
+    pub(crate) fn is_held(&self) -> bool {
+        !self.state.released_or_deleted.load(Ordering::Acquire) && self.lease.is_held()
+    }
+
+    /// How long it stays held if etcd confirms no further renewal. Zero once it has ended.
+    pub(crate) fn remaining(&self) -> Duration {
+        if self.is_held() { self.lease.remaining() } else { Duration::ZERO }
+    }
+
+    /// A future that completes when the ownership has ended.
+    pub(crate) fn ended(&self) -> impl Future<Output = ()> + Send + 'static + use<> {
+        self.state.ended.clone().cancelled_owned()
+    }
+
+    /// A future that completes when the ownership has ended: with true if it was lost, with false if it was released or
+    /// the client was closed.
+    pub(crate) fn loss(&self) -> impl Future<Output = bool> + Send + 'static + use<> {
+        let (state, lease) = (self.state.clone(), self.lease.clone());
+        async move {
+            state.ended.cancelled().await;
+            !state.released.load(Ordering::Acquire) && lease.why_ended() != Some(LeaseEnd::ClientClosed)
+        }
+    }
+
+    /// Whether it was released by its owner, including by closing the client.
+    pub(crate) fn was_released(&self) -> bool {
+        self.state.released.load(Ordering::Acquire) || self.lease.why_ended() == Some(LeaseEnd::ClientClosed)
+    }
+
+    /// Why it was lost. None while it is held, and if it was released.
+    pub(crate) fn loss_reason(&self) -> Option<LossReason> {
+        if self.is_held() { None } else { self.state.loss_reason(&self.lease) }
+    }
+
+    /// A condition for transactions that is true while the owner's key exists.
+    pub(crate) fn guard(&self) -> Guard {
+        Guard(Compare::create_revision(self.contender_key.as_str(), Cmp::Equal, self.create_revision))
+    }
+
+    /// The error for an operation after the ownership has ended, with the reason.
+    pub(crate) fn lost_error(&self, op: &'static str) -> Error {
+        if self.lease.why_ended() == Some(LeaseEnd::ClientClosed) {
+            return self.contenders.tasks.closed_error(op).with_key(&self.key);
+        }
+        let why = match (self.state.key_gone.load(Ordering::Acquire), self.lease.why_ended()) {
+            (true, _) => "its key was deleted by another client",
+            (false, Some(why)) => why.description(),
+            (false, None) if self.lease.is_held() => "it was released",
+            (false, None) => "its TTL has passed",
+        };
+        Error::new(ErrorKind::Lost, op).with_key(&self.key).with_detail(why)
+    }
+
+    /// Call this when etcd has reported that the key is gone or belongs to another contender. The ownership is then
+    /// lost.
+    pub(crate) fn mark_key_gone(&self) {
+        self.state.mark_key_gone(&self.lease);
+    }
+
+    /// Ends the ownership locally. The key must still be deleted, by releasing or dropping the owner.
+    pub(crate) fn mark_released(&self) {
+        self.state.mark_released();
+    }
+
+    /// Releases the lock or leadership. It counts as no longer held as soon as the call begins.
+    ///
+    /// # Errors
+    /// `Lost` if it was already lost. After any other error, or if the future is dropped, the key is deleted in the
+    /// background, and another call waits for that.
+    pub(crate) async fn release(&self, op: &'static str) -> Result<()> {
+        let kv_client = self.contenders.kv_client.clone().with_op(op);
+        let deadline = kv_client.deadline();
+        let Ok(mut release) = deadline.run_within(self.release.lock()).await else {
+            return Err(self.release_timed_out(op));
+        };
+        if let Some(result) = &release.result {
+            return result.clone().map_err(|error| error.with_op(op));
+        }
+        if self.contenders.tasks.is_closing() {
+            return Err(self.contenders.tasks.closed_error(op).with_key(&self.key));
+        }
+        // Declared before the entry, so that it lasts until dropping the entry has started a withdrawal of its own.
+        let _withdrawal = self.contenders.announce_withdrawal(&self.key, format!("release of {}", self.contender_key));
+        let Some(mut entry) = release.entry.take() else {
+            drop(release);
+            return self.until_withdrawn(op, deadline).await;
+        };
+        if self.state.key_gone.load(Ordering::Acquire) || !self.lease.is_held() {
+            let lost = self.lost_error(op);
+            self.state.end();
+            return release.result.insert(Err(lost)).clone();
+        }
+        self.state.mark_released();
+        // Set if a delete was sent and its response was lost. If the key is then gone, our own delete may be the
+        // reason, and sending another one is harmless.
+        let mut uncertain = false;
+        loop {
+            let (until, kind) = match uncertain {
+                false => (deadline.min(Deadline::after(WRITE_RESPONSE_TIMEOUT)), CallKind::Write),
+                true => (deadline, CallKind::Repeatable),
+            };
+            let deletion = entry.leave(&kv_client.clone().with_deadline(until), kind).await;
+            entry.release_reservation_if_gone();
+            let error = match deletion {
+                Ok(key_existed) if key_existed || uncertain => return release.result.insert(Ok(())).clone(),
+                Ok(_) => {
+                    self.state.key_gone.store(true, Ordering::Release);
+                    return release.result.insert(Err(self.lost_error(op))).clone();
+                }
+                Err(error) => error.with_key_if_missing(&self.key),
+            };
+            uncertain |= error.maybe_applied();
+            if !error.is_retryable() || deadline.has_passed() || self.contenders.tasks.is_closing() {
+                return Err(error);
+            }
+            tokio::select! {
+                () = deadline.wait_until_passed() => return Err(error),
+                () = tokio::time::sleep(jittered(Duration::from_millis(50))) => {}
+            }
+        }
+    }
+}
+
+impl Owner {
+    /// Waits until an earlier release, which failed or was dropped, has finished in the background: the key was
+    /// deleted, or its lease has ended.
+    async fn until_withdrawn(&self, op: &'static str, deadline: Deadline) -> Result<()> {
+        tokio::select! {
+            biased;
+            () = self.withdrawn.cancelled() => Ok(()),
+            () = self.contenders.tasks.closing() => Err(self.contenders.tasks.closed_error(op).with_key(&self.key)),
+            () = deadline.wait_until_passed() => Err(self.release_timed_out(op)),
+        }
+    }
+
+    /// The error for a release that has not finished by the deadline.
+    fn release_timed_out(&self, op: &'static str) -> Error {
+        let error = Error::new(ErrorKind::DeadlineExceeded, op).with_key(&self.key).with_maybe_applied(true);
+        error.with_detail("it is still being released")
+    }
+}
+
+impl Drop for Owner {
+    fn drop(&mut self) {
+        // Dropping the queue entry, which this owner contains, deletes the key.
+        self.state.mark_released();
+    }
+}
+
+/// Marks the ownership as lost if another client deletes the key or creates it again. This is detected at once, except
+/// at the beginning, when etcd needs up to 100 ms to bring the watch up to date.
+async fn watch_own_key(state: Arc<OwnershipState>, lease: Lease, watches: Watches, key: String, revision: i64) {
+    let gone = async {
+        tokio::time::sleep(OWN_KEY_WATCH_DELAY).await;
+        watches.wait_until_gone(key.as_bytes(), revision, Some(revision)).await;
+    };
+    tokio::select! {
+        biased;
+        () = state.ended.cancelled() => {}
+        () = gone => {
+            state.mark_key_gone(&lease);
+            tracing::warn!(target: LOG, key, "our key was deleted by another client: lost");
+        }
+    }
+}

@@ -1,0 +1,172 @@
+//! Enters the queue of a lock or election: puts the contender's key once, also if responses are lost.
+//!
+//! Raising a contender's fence makes its earlier transactions fail (see `lock_session/fence.rs`).
+
+use super::{EnterResult, QueueEntry, Reserved, no_session};
+use crate::base::error::{ErrorKind, Result};
+use crate::base::time::{Backoff, Deadline};
+use crate::coordination::lock_queue::AcquireRequest;
+use crate::coordination::lock_queue::withdrawal::{MAX_PAUSE, MIN_PAUSE, Presence};
+use crate::protocol::kv_client::{Cmp, Compare, KeyValue, KvClient, Op, OpResult, Txn, WRITE_RESPONSE_TIMEOUT};
+use crate::protocol::lease_client::LeaseEnd;
+use crate::transport::CallKind;
+
+const LOG: &str = "gocore_etcd_core::lock_queue::queue_entry::entering";
+
+/// After more lost responses than this in a row, return an error instead of trying again: the network is not the cause.
+const MAX_LOST_RESPONSES: u32 = 4;
+
+/// A lost response or a taken name explains a second transaction. Further ones follow a pause, and then a warning.
+const IMMEDIATE_ATTEMPTS: u32 = 2;
+const ATTEMPTS_BEFORE_WARNING: u32 = 6;
+
+impl QueueEntry {
+    /// Puts the key, or finds that an earlier attempt whose response was lost has put it.
+    pub(crate) async fn enter(&mut self, request: AcquireRequest<'_>) -> Result<EnterResult> {
+        let sessions = self.client_state.sessions.clone();
+        let kv_client = self.client_state.kv_client.clone().with_op(request.op).with_deadline(request.deadline);
+        let (_slot, deadline) =
+            kv_client.acquire_slot(sessions.queue_entry_limit()).await.map_err(|error| error.with_key(request.key))?;
+        // Only the first attempt has the short timeout, so that a slow cluster gets the full time afterwards.
+        let first_timeout = WRITE_RESPONSE_TIMEOUT + kv_client.transport().slowness();
+        let mut attempt = kv_client.clone().with_deadline(deadline.min(Deadline::after(first_timeout)));
+        let (mut lost_responses, mut attempts, mut backoff) = (0, 0, Backoff::new(MIN_PAUSE, MAX_PAUSE));
+        loop {
+            if attempts == ATTEMPTS_BEFORE_WARNING {
+                tracing::warn!(
+                    target: LOG, key = self.key, "entering the queue keeps failing; trying again after growing pauses"
+                );
+            }
+            if attempts >= IMMEDIATE_ATTEMPTS {
+                // At the deadline, the transaction fails without being sent.
+                attempt.deadline().run_within(backoff.pause()).await.unwrap_or_default();
+            }
+            attempts += 1;
+            let session = self.session()?;
+            if !session.lease().is_held() {
+                return Err(session.lost_error(request.op, request.key));
+            }
+            let txn = self.enter_txn(request)?;
+            let previous_presence = std::mem::replace(&mut self.presence, Presence::Unknown);
+            let result = match attempt.commit(txn, CallKind::Write).await {
+                Ok(result) => result,
+                Err(error) if !error.maybe_applied() => {
+                    self.presence = previous_presence;
+                    if error.is_retryable() && !deadline.has_passed() {
+                        // No endpoint could be reached within the short timeout.
+                        attempt = kv_client.clone().with_deadline(deadline);
+                        continue;
+                    }
+                    return Err(error.with_key_if_missing(request.key));
+                }
+                // The server has answered, so nothing can be applied later. But a full store reports this error also
+                // for a write that it has applied.
+                Err(error) if error.kind() == ErrorKind::ResourceExhausted => {
+                    let found = kv_client.get(self.key.as_str().into()).await;
+                    let lease = self.session()?.lease().id();
+                    match found.map(|found| found.filter(|found| found.lease == lease)) {
+                        Ok(None) => self.presence = previous_presence,
+                        Ok(Some(mine)) => {
+                            self.presence = Presence::CreatedAt(mine.create_revision);
+                            return Ok(EnterResult { revision: mine.create_revision, predecessors: None });
+                        }
+                        // Dropping the entry withdraws the key.
+                        Err(why) => tracing::debug!(
+                            target: LOG, %why, key = self.key, "it is unknown whether the key exists"
+                        ),
+                    }
+                    return Err(error
+                        .with_key_if_missing(request.key)
+                        .with_maybe_applied(self.presence == Presence::Unknown));
+                }
+                Err(error) => {
+                    lost_responses += 1;
+                    if lost_responses > MAX_LOST_RESPONSES {
+                        return Err(error.with_key_if_missing(request.key));
+                    }
+                    attempt = kv_client.clone();
+                    tracing::debug!(target: LOG, %error, key = self.key, "the response was lost: raising the fence");
+                    self.raise_fence(&kv_client, request).await?;
+                    // No older transaction can be applied any more. The next attempt shows whether one was.
+                    continue;
+                }
+            };
+            let session = self.session()?;
+            if !session.lease().is_held() {
+                return Err(session.lost_error(request.op, request.key));
+            }
+            let mut results = result.results.into_iter().map(OpResult::into_kvs);
+            let entered = if result.succeeded {
+                EnterResult { revision: result.revision, predecessors: Some(results.flatten().collect()) }
+            } else {
+                let found = std::array::from_fn(|_| results.next().unwrap_or_default().pop());
+                match self.handle_failed_compare(found, request)? {
+                    Some(revision) => EnterResult { revision, predecessors: None },
+                    None => continue,
+                }
+            };
+            self.presence = Presence::CreatedAt(entered.revision);
+            return Ok(entered);
+        }
+    }
+
+    /// The transaction that puts our key and reads its predecessors. It succeeds only if the session's record exists,
+    /// our fence was not raised since, and our key is absent.
+    fn enter_txn(&self, request: AcquireRequest<'_>) -> Result<Txn> {
+        let Reserved { session, fence, .. } = self.reserved.as_ref().ok_or_else(no_session)?;
+        let lease = session.lease().id();
+        // These reads must come before the put, otherwise they would return our own key.
+        let reading =
+            request.mode.predecessor_ranges(&self.queue, 0).into_iter().map(Op::Get).fold(Txn::new(), Txn::then);
+        Ok(reading
+            .when(Compare::lease(session.record_key(), Cmp::Equal, lease))
+            .when(fence.not_raised())
+            .when(Compare::absent(self.key.as_str()))
+            .then(Op::put_under(self.key.as_str(), request.value, lease))
+            // With values, because etcd 3.7 omits the lease of keys that are read without values.
+            .otherwise(Op::get(self.key.as_str()))
+            .otherwise(Op::get(session.record_key()))
+            .otherwise(Op::get(fence.key())))
+    }
+
+    /// Handles a transaction whose conditions did not hold, with the keys that it has read. If our key already exists,
+    /// returns its create revision. If the fence or our key's name has changed, returns None: try again.
+    fn handle_failed_compare(
+        &mut self,
+        [mine, record, fence_key]: [Option<KeyValue>; 3],
+        request: AcquireRequest<'_>,
+    ) -> Result<Option<i64>> {
+        let Reserved { session, name, fence } = self.reserved()?;
+        let lease = session.lease().id();
+        if record.is_none_or(|record| record.lease != lease) {
+            session.lease().mark_lost(LeaseEnd::SessionRecordGone);
+            return Err(session.lost_error(request.op, request.key));
+        }
+        fence.update(request.op, fence_key).map_err(|_| session.lost_error(request.op, request.key))?;
+        match mine {
+            // The key is ours only if it is under our lease, because any client may write a key with that name.
+            Some(mine) if mine.lease == lease => return Ok(Some(mine.create_revision)),
+            // The name is not used again until the session ends.
+            Some(_) => {
+                let another = session.reserve_key(&request.mode.key_prefix(&format!("{}/", request.key)));
+                std::mem::replace(name, another).keep_reserved();
+                (self.key, self.presence) = (name.key(), Presence::Absent);
+            }
+            None => {}
+        }
+        Ok(None)
+    }
+
+    async fn raise_fence(&mut self, kv_client: &KvClient, request: AcquireRequest<'_>) -> Result<()> {
+        let Reserved { session, fence, .. } = self.reserved()?;
+        fence.raise(kv_client).await.map_err(|error| match error.kind() {
+            ErrorKind::NotFound => {
+                session.lease().mark_lost(LeaseEnd::NotFound);
+                session.lost_error(request.op, request.key)
+            }
+            ErrorKind::Lost => session.lost_error(request.op, request.key),
+            // Dropping the entry withdraws the key, but that may not have happened yet.
+            _ => error.with_key(request.key).with_maybe_applied(true),
+        })
+    }
+}

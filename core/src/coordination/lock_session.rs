@@ -1,0 +1,180 @@
+//! A session: a lease with a local deadline and a record in etcd. The locks of one client that have the same TTL share
+//! it. A contender holds a lock or waits for it, with a key in the lock's queue. The local deadline is the time until
+//! which the client can be sure that the lease has not expired.
+//!
+//! The record, `{prefix}/.gocore/sessions/{lease}`, is put under the lease. It shows which process holds a lock.
+//!
+//! The state of a session is derived from clocks. It is Held while renewals are confirmed in time. It is Suspect when a
+//! renewal is overdue; a new contender then starts a new session. It is Lost at the local deadline. If the lease ends
+//! earlier in etcd, the session is Lost within milliseconds, because the record is watched.
+//!
+//! `sessions.rs` starts sessions and ends them, `names.rs` gives the contenders their keys, `fence.rs` keeps late
+//! requests from putting these, and `deletion.rs` deletes them, also those that a restore from a backup has recreated.
+//! `running_work.rs` delays the end of a session at close while the work of an owner runs.
+//!
+//! # Costs
+//! A new session costs two requests and two Raft proposals (grant, record), one message on the shared watch stream, and
+//! a renewal every third of the TTL. An idle session is kept for one more TTL, so that the next lock needs none of
+//! this.
+
+use std::convert::Infallible;
+use std::sync::{Arc, Mutex};
+use std::time::Duration;
+
+use tokio::sync::{Notify, watch};
+
+use crate::base::error::{Error, ErrorKind};
+use crate::protocol::kv_client::KvClient;
+use crate::protocol::lease_client::{Lease, LeaseEnd};
+use crate::protocol::watch::{Update, Watches};
+
+mod deletion;
+mod fence;
+mod names;
+mod process;
+mod running_work;
+mod sessions;
+
+pub(crate) use self::deletion::delete_unless_recreated;
+pub(crate) use self::fence::Fence;
+use self::fence::Fences;
+pub(crate) use self::names::KeyReservation;
+use self::names::KeyReservations;
+pub(crate) use self::process::{MAX_UNIX_SECONDS, Process};
+#[cfg_attr(not(feature = "bridge"), allow(unreachable_pub, reason = "only the bridge exports it"))]
+pub use self::running_work::WorkGuard;
+pub(crate) use self::running_work::{OwnerId, Runner, RunningWork};
+pub(crate) use self::sessions::Sessions;
+
+#[derive(Debug)]
+struct State {
+    lease: Lease,
+    /// The key of the session's record in etcd.
+    record_key: String,
+    /// The value of the record.
+    value: Vec<u8>,
+    /// The revision at which the record was put.
+    record_revision: i64,
+    fences: Mutex<Fences>,
+    /// Notified when the watch of the record has reconnected.
+    reconnected: Notify,
+    key_reservations: Arc<KeyReservations>,
+    /// The number of contenders that use the session, or [`RETIRED`] once the session accepts no more.
+    users: watch::Sender<usize>,
+    kv_client: KvClient,
+}
+
+const RETIRED: usize = usize::MAX;
+
+/// The target of the log records, which programs filter by.
+const LOG: &str = "gocore_etcd_core::session";
+
+impl State {
+    /// Waits until the record is gone, which means that the lease has ended.
+    async fn record_gone(&self, watches: &Watches) {
+        let mut record = watches.changes_after(self.record_key.as_bytes(), self.record_revision);
+        loop {
+            match record.next().await {
+                Update::Connected(true) if record.take_outage() => self.reconnected.notify_one(),
+                // Only a delete counts, whatever the create revision. That revision is unknown, because the put
+                // may have been sent twice.
+                update if update.shows_key_gone(None) => return,
+                _ => {}
+            }
+        }
+    }
+
+    /// Logs when a renewal becomes overdue, and when the lease is renewed after all. The loss of the session is logged
+    /// elsewhere.
+    async fn log_overdue_renewals(&self) -> Infallible {
+        let id = self.lease.id();
+        loop {
+            self.lease.wait_until_overdue().await;
+            tracing::warn!(target: LOG, lease = format_args!("{id:x}"), "a session is suspect: a renewal is overdue");
+            self.lease.wait_until_renewed().await;
+            tracing::info!(target: LOG, lease = format_args!("{id:x}"), "a session is held: it was renewed after all");
+        }
+    }
+
+    /// Waits until the session had no user for `idle`. It is then retired and cannot be joined any more.
+    async fn retire_when_idle_for(&self, idle: Duration) {
+        let mut users = self.users.subscribe();
+        loop {
+            if users.wait_for(|users| *users == 0).await.is_err() {
+                return;
+            }
+            tokio::select! {
+                used = users.wait_for(|users| *users != 0) => {
+                    if used.is_err() {
+                        return;
+                    }
+                }
+                () = tokio::time::sleep(idle) => {
+                    let retired = self.users.send_if_modified(|users| {
+                        let idle = *users == 0;
+                        if idle {
+                            *users = RETIRED;
+                        }
+                        idle
+                    });
+                    if retired {
+                        return;
+                    }
+                }
+            }
+        }
+    }
+}
+
+/// One contender's reference to a session. Dropping it leaves the session.
+#[derive(Debug)]
+pub(crate) struct Session(Arc<State>);
+
+impl Session {
+    /// None if the session is lost or retired, or, with `require_on_time`, if a renewal is overdue.
+    fn join(state: Arc<State>, require_on_time: bool) -> Option<Self> {
+        if !state.lease.is_held() || (require_on_time && !state.lease.is_renewed_on_time()) {
+            return None;
+        }
+        let joined = state.users.send_if_modified(|users| {
+            let open = *users != RETIRED;
+            if open {
+                *users += 1;
+            }
+            open
+        });
+        joined.then_some(Self(state))
+    }
+
+    pub(crate) fn lease(&self) -> &Lease {
+        &self.0.lease
+    }
+
+    /// The key of the record.
+    pub(crate) fn record_key(&self) -> &str {
+        &self.0.record_key
+    }
+
+    /// The error for operations that depended on this session.
+    pub(crate) fn lost_error(&self, op: &'static str, key: &str) -> Error {
+        let why = match self.0.lease.why_ended() {
+            Some(LeaseEnd::ClientClosed) => return Error::closed(op).with_key(key),
+            why => why.map_or("its TTL has passed", LeaseEnd::description),
+        };
+        Error::new(ErrorKind::Lost, op).with_key(key).with_detail(format!("the session is lost: {why}"))
+    }
+
+    /// Returns a name to append to `queue` that no other contender of this session uses.
+    pub(crate) fn reserve_key(&self, queue: &str) -> KeyReservation {
+        KeyReservations::reserve(&self.0.key_reservations, queue)
+    }
+}
+
+impl Drop for Session {
+    fn drop(&mut self) {
+        self.0.users.send_modify(|users| *users = if *users == RETIRED { RETIRED } else { users.saturating_sub(1) });
+    }
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,102 @@
+//! Deletes the keys of a session's contenders, also those that exist again after etcd was restored from a backup.
+//!
+//! A contender is an entry in the queue of a lock or election. The contenders of a session share its lease.
+//! The session's record is a key of its own under that lease.
+//!
+//! A contender that was released after the backup exists again in the restored cluster, under a lease that is still
+//! renewed. It would block others for as long as the session lives. So whenever the session has reconnected, it
+//! compares the keys of its lease with the names (the keys) that its contenders use now. The store's revision would not
+//! always show a restore, because other clients may have written since.
+
+use std::convert::Infallible;
+use std::time::Duration;
+
+use super::names::KeyReservations;
+use super::{Session, State};
+use crate::base::error::{Error, ErrorKind, Result};
+use crate::base::time::Backoff;
+use crate::protocol::kv_client::{Cmp, Compare, KvClient, Op, Range, Txn};
+use crate::transport::CallKind;
+use crate::transport::wire::LeaseTimeToLiveRequest;
+
+/// The pause between two attempts to delete the keys that were restored from a backup.
+const MIN_PAUSE: Duration = Duration::from_millis(50);
+const MAX_PAUSE: Duration = Duration::from_secs(2);
+
+/// Deletes the contender's key that was created at `revision`, or an earlier one of the same name that was restored
+/// from a backup. Has no effect on a later one, so a late copy of this transaction is harmless. If it compared only the
+/// lease, that copy could delete a later contender of the same name.
+pub(crate) fn delete_unless_recreated(key: &str, revision: i64) -> Txn {
+    let created = Compare::create_revision(key, Cmp::Less, revision.saturating_add(1));
+    Txn::new().when(created).then(Op::delete(key))
+}
+
+impl Session {
+    /// Deletes `key` if it is under this session's lease. Call this after raising the contender's fence, so that no
+    /// earlier request can put the key again. `min_revision` is the revision of that fence.
+    ///
+    /// # Errors
+    /// The errors of a read, of a transaction and of [`State::delete_key`].
+    pub(crate) async fn delete_key(&self, kv_client: &KvClient, key: &str, min_revision: i64) -> Result<()> {
+        self.0.delete_key(kv_client, key, min_revision.max(self.0.record_revision)).await.map(drop)
+    }
+}
+
+impl State {
+    /// Deletes `key` if it is under this session's lease. Returns whether it was under that lease.
+    ///
+    /// # Errors
+    /// `Unavailable` if the read shows the store before `min_revision`. Before 3.4.42, 3.5.28 and 3.6.9, etcd may
+    /// answer with old data after a change of its leader, in which the key does not exist yet.
+    async fn delete_key(&self, kv_client: &KvClient, key: &str, min_revision: i64) -> Result<bool> {
+        let mut found = kv_client.list(Range::key(key)).await?;
+        if found.revision < min_revision {
+            let error = Error::new(ErrorKind::Unavailable, kv_client.op()).with_key(key);
+            return Err(error.with_detail("the server answered with old data"));
+        }
+        match found.kvs.pop().filter(|found| found.lease == self.lease.id()) {
+            Some(found) => {
+                let delete = delete_unless_recreated(key, found.create_revision);
+                kv_client.commit(delete, CallKind::Repeatable).await.map(|_| true)
+            }
+            None => Ok(false),
+        }
+    }
+
+    /// Deletes the contenders that were restored from a backup, each time after the session has reconnected.
+    pub(super) async fn delete_restored_contenders(&self) -> Infallible {
+        loop {
+            self.reconnected.notified().await;
+            let mut backoff = Backoff::new(MIN_PAUSE, MAX_PAUSE);
+            while let Err(error) = self.delete_unused_keys().await {
+                tracing::debug!(target: super::LOG, %error, "looking for restored contenders failed");
+                if !error.is_retryable() {
+                    break;
+                }
+                backoff.pause().await;
+            }
+        }
+    }
+
+    /// Deletes the contenders under this session's lease whose names are not in use. 1 request, and 2 for each of them.
+    async fn delete_unused_keys(&self) -> Result<()> {
+        let kv_client = &self.kv_client;
+        let request = LeaseTimeToLiveRequest { id: self.lease.id(), keys: true };
+        let found = kv_client.call(&request, &[], CallKind::Read).await?;
+        let revision = found.header.map_or(0, |header| header.revision);
+        let keys = found.keys.iter().filter_map(|key| str::from_utf8(key).ok());
+        // The keys of the fences are below the record.
+        for key in keys.filter(|key| !key.starts_with(&self.record_key)) {
+            // The name stays in use until the key is gone, so that no new contender mistakes the key for its own.
+            if let Some(_reservation) = KeyReservations::reserve_unused(&self.key_reservations, key)
+                && self.delete_key(kv_client, key, revision).await?
+            {
+                tracing::warn!(
+                    target: super::LOG, key,
+                    "a released contender existed again and was deleted: etcd was restored from a backup"
+                );
+            }
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,103 @@
+//! Fences, which keep a late request from putting the key of a contender (a holder of a lock, or a waiter for it).
+//!
+//! A fence is the mod revision of the key `{prefix}/.gocore/sessions/{lease}/{number}`, or 0 before that key exists.
+//! The transaction with which a contender enters a queue requires the revision that we know. When its response was
+//! lost, the key is put, which is called raising the fence. After that, the transaction cannot succeed any more, so
+//! reading the contender's key shows for certain whether it was applied. (Otherwise a request that is stuck in a frozen
+//! member could be applied much later.)
+//!
+//! Each contender has a fence of its own, so a call that gives up fails no transaction of another call. Later
+//! contenders use the fences again: a session has at most as many of these keys as it had contenders at one time, and
+//! none if no response was lost. They are under the session's lease, and have the value of its record.
+
+use std::sync::Arc;
+
+use super::{Session, State};
+use crate::base::error::{Error, ErrorKind, Result};
+use crate::base::keyspace::fence_key;
+use crate::base::sync::locked;
+use crate::protocol::kv_client::{Cmp, Compare, KeyValue, KvClient, Op, OpResult, Txn};
+use crate::protocol::lease_client::LeaseEnd;
+use crate::transport::CallKind;
+
+/// The fences of a session.
+#[derive(Debug, Default)]
+pub(super) struct Fences {
+    /// How many there are, in use or not.
+    count: u64,
+    /// The number and the revision of each fence that no contender uses.
+    unused: Vec<(u64, i64)>,
+}
+
+/// One contender's fence. Drop it only when no transaction that it guards can be applied any more.
+#[derive(Debug)]
+pub(crate) struct Fence {
+    session: Arc<State>,
+    number: u64,
+    /// The last known mod revision of its key.
+    revision: i64,
+}
+
+impl Session {
+    /// Returns a fence that no other contender uses. Sends nothing.
+    pub(crate) fn reserve_fence(&self) -> Fence {
+        let mut fences = locked(&self.0.fences);
+        let (number, revision) = fences.unused.pop().unwrap_or_else(|| {
+            fences.count += 1;
+            (fences.count, 0)
+        });
+        Fence { session: self.0.clone(), number, revision }
+    }
+}
+
+impl Fence {
+    pub(crate) fn key(&self) -> String {
+        fence_key(&self.session.record_key, self.number)
+    }
+
+    pub(crate) fn revision(&self) -> i64 {
+        self.revision
+    }
+
+    /// The condition that holds until the fence is raised.
+    pub(crate) fn not_raised(&self) -> Compare {
+        Compare::mod_revision(self.key(), Cmp::Equal, self.revision)
+    }
+
+    /// Takes over the revision of the fence's key, as a transaction has `found` it.
+    ///
+    /// # Errors
+    /// `Lost` if the revision has decreased, because the key was deleted or the cluster was restored from a backup.
+    /// Old transactions could then succeed, so the session ends.
+    pub(crate) fn update(&mut self, op: &'static str, found: Option<KeyValue>) -> Result<()> {
+        let revision = found.map_or(0, |found| found.mod_revision);
+        if revision < self.revision {
+            self.session.lease.mark_lost(LeaseEnd::SessionRecordGone);
+            return Err(Error::new(ErrorKind::Lost, op).with_key(self.key()));
+        }
+        self.revision = revision;
+        Ok(())
+    }
+
+    /// Raises the fence. After that, no transaction that it has guarded so far can be applied.
+    ///
+    /// # Errors
+    /// The errors of a transaction and of [`Fence::update`]. `NotFound` means that the lease is gone.
+    pub(crate) async fn raise(&mut self, kv_client: &KvClient) -> Result<()> {
+        let put = Op::put_under(self.key(), self.session.value.as_slice(), self.session.lease.id());
+        // With this condition, a late copy does not fail the transaction of the next contender that has this fence.
+        let txn = Txn::new().when(self.not_raised()).then(put).otherwise(Op::get(self.key()));
+        let result = kv_client.commit(txn, CallKind::Repeatable).await?;
+        if result.succeeded {
+            self.revision = result.revision;
+            return Ok(());
+        }
+        self.update(kv_client.op(), result.results.into_iter().flat_map(OpResult::into_kvs).next())
+    }
+}
+
+impl Drop for Fence {
+    fn drop(&mut self) {
+        locked(&self.session.fences).unused.push((self.number, self.revision));
+    }
+}

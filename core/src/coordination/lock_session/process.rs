@@ -1,0 +1,49 @@
+//! The value of a session's record, the key `{prefix}/.gocore/sessions/{lease}`: it describes the process, for
+//! operators who inspect locks.
+
+use std::sync::OnceLock;
+use std::time::{Duration, SystemTime};
+
+use serde::{Deserialize, Serialize};
+
+use crate::base::time::unix_seconds;
+
+/// The last second of the year 9999. The date types of other programming languages end there.
+pub(crate) const MAX_UNIX_SECONDS: u64 = 253_402_300_799;
+
+/// Set for a program that an interpreter runs.
+static PROGRAM_NAME: OnceLock<String> = OnceLock::new();
+
+/// A process that uses this library.
+#[derive(Clone, Debug, Default, Deserialize, Serialize)]
+#[serde(default)]
+pub(crate) struct Process {
+    pub(crate) host: String,
+    pub(crate) pid: u32,
+    pub(crate) program: String,
+    /// When the record was made, in seconds since 1970.
+    since: u64,
+}
+
+impl Process {
+    /// This process.
+    pub(crate) fn current() -> Self {
+        let host = std::fs::read_to_string("/proc/sys/kernel/hostname").unwrap_or_default();
+        let program = PROGRAM_NAME.get().cloned().unwrap_or_else(|| {
+            let path = std::env::current_exe().unwrap_or_default();
+            path.file_name().unwrap_or_default().to_string_lossy().into_owned()
+        });
+        Self { host: host.trim().to_owned(), pid: std::process::id(), program, since: unix_seconds() }
+    }
+
+    /// Sets the name of this program, in place of that of its executable. Only the first call has an effect.
+    #[cfg(feature = "bridge")]
+    pub(crate) fn set_program_name(name: String) {
+        PROGRAM_NAME.get_or_init(|| name);
+    }
+
+    /// When the record was made. None if it has no valid time.
+    pub(crate) fn since(&self) -> Option<SystemTime> {
+        (1..MAX_UNIX_SECONDS).contains(&self.since).then(|| SystemTime::UNIX_EPOCH + Duration::from_secs(self.since))
+    }
+}

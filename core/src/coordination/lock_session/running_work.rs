@@ -1,0 +1,176 @@
+//! The application's work that is known to run under a lock or leadership. A client that closes waits for it before it
+//! revokes the lease, so that the next owner does not start beside it.
+
+use std::collections::BTreeMap;
+use std::sync::{Arc, Mutex};
+use std::time::Duration;
+
+use tokio::sync::watch;
+use tokio_util::sync::CancellationToken;
+
+use crate::base::sync::locked;
+use crate::base::time::{self, Deadline};
+use crate::protocol::lease_client::Lease;
+
+/// The running work of one client. Clones share it.
+#[derive(Clone, Default)]
+pub(crate) struct RunningWork(Arc<Inner>);
+
+#[derive(Default)]
+struct Inner {
+    entries: Mutex<BTreeMap<u64, Entry>>,
+    /// Until when closing waits. None while the client is open.
+    deadline: watch::Sender<Option<Deadline>>,
+}
+
+/// Identifies one ownership of a lock or leadership.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) struct OwnerId {
+    pub(crate) lease: i64,
+    pub(crate) token: i64,
+}
+
+struct Entry {
+    owner: OwnerId,
+    /// The key of the lock or election.
+    key: String,
+    runner: Option<Runner>,
+    /// Cancelled once closing has no reason or no time left to wait for it.
+    ended: CancellationToken,
+    /// Whether it has seen that the client closes, so that it may be incomplete.
+    is_interrupted: bool,
+}
+
+/// The task or thread that runs some work. That work cannot end while its runner waits for `close`.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Runner {
+    Task(tokio::task::Id),
+    Thread(usize),
+}
+
+impl Runner {
+    pub(crate) fn current() -> Self {
+        // `std::thread::current` may panic in a thread that is ending, where C++ destructors still close clients.
+        thread_local!(static MARKER: u8 = const { 0 });
+        let thread = || Self::Thread(MARKER.with(|marker| std::ptr::from_ref(marker).addr()));
+        tokio::task::try_id().map_or_else(thread, Self::Task)
+    }
+}
+
+impl RunningWork {
+    /// Adds work that runs until the result is dropped or `ended` is cancelled.
+    pub(crate) fn begin(
+        &self,
+        owner: OwnerId,
+        key: &str,
+        runner: Option<Runner>,
+        ended: CancellationToken,
+    ) -> WorkGuard {
+        let mut entries = locked(&self.0.entries);
+        let id = entries.last_key_value().map_or(0, |(last, _)| last + 1);
+        entries.insert(id, Entry { owner, key: key.to_owned(), runner, ended: ended.clone(), is_interrupted: false });
+        WorkGuard { all: self.clone(), id, ended }
+    }
+
+    /// Lets closing wait for at most `limit` from now, and not for the work of the calling task or thread.
+    pub(crate) fn limit_wait(&self, limit: Duration) {
+        let deadline = Deadline::after(limit);
+        self.0.deadline.send_modify(|known| *known = Some(known.unwrap_or(Deadline::NEVER).min(deadline)));
+        self.running(|entry| entry.runner == Some(Runner::current())).iter().for_each(|(_, ended)| ended.cancel());
+    }
+
+    /// Records that the owner's work has seen that it must stop. No effect while the client is open.
+    pub(crate) fn mark_interrupted(&self, owner: OwnerId) {
+        if self.0.deadline.borrow().is_some() {
+            let mut entries = locked(&self.0.entries);
+            entries.values_mut().filter(|entry| entry.owner == owner).for_each(|entry| entry.is_interrupted = true);
+        }
+    }
+
+    /// Whether the owner has work that closing waits for, and that has not seen that it must stop.
+    pub(crate) fn is_uninterrupted(&self, owner: OwnerId) -> bool {
+        !self.running(|entry| entry.owner == owner && !entry.is_interrupted).is_empty()
+    }
+
+    /// Waits until the present work of these owners has ended, or closing no longer waits for it.
+    pub(crate) async fn ended(&self, of: impl Fn(OwnerId) -> bool) {
+        for (_, ended) in self.running(|entry| of(entry.owner)) {
+            ended.cancelled().await;
+        }
+    }
+
+    /// Ends the work under a lease that is no longer held. If that is because the client closes, waits for it first.
+    pub(super) async fn wait_or_abandon(&self, lease: &Lease) {
+        let expires_at = lease.deadline_after_close();
+        if let Some(expires_at) = expires_at {
+            tokio::select! {
+                biased;
+                () = self.ended(|owner| owner.lease == lease.id()) => return,
+                () = self.deadline_passed() => {}
+                () = time::sleep_until(expires_at) => {}
+            }
+        }
+        let mut abandoned = self.running(|entry| entry.owner.lease == lease.id());
+        abandoned.iter().for_each(|(_, ended)| ended.cancel());
+        if expires_at.is_some() {
+            abandoned.dedup_by(|(a, _), (b, _)| a == b);
+            for (key, _) in abandoned {
+                tracing::warn!(
+                    target: super::LOG, key,
+                    "closing releases a lock or leadership whose work still runs, so the next owner may start beside \
+                     it: stop the work and wait for it before you close the client"
+                );
+            }
+        }
+    }
+
+    /// Waits for the deadline, which another call of `close` may shorten.
+    async fn deadline_passed(&self) {
+        let mut deadlines = self.0.deadline.subscribe();
+        loop {
+            let Some(deadline) = *deadlines.borrow_and_update() else { return };
+            if deadline.run_within(deadlines.changed()).await.is_err() {
+                return;
+            }
+        }
+    }
+
+    /// The key and the end of each selected work that has not ended.
+    fn running(&self, select: impl Fn(&Entry) -> bool) -> Vec<(String, CancellationToken)> {
+        let entries = locked(&self.0.entries);
+        let running = entries.values().filter(|entry| select(entry) && !entry.ended.is_cancelled());
+        running.map(|entry| (entry.key.clone(), entry.ended.clone())).collect()
+    }
+}
+
+/// Work under a lock or leadership. Closing the client waits until this is dropped. It keeps neither of them alive.
+#[must_use = "the work counts as ended when this is dropped"]
+#[cfg_attr(not(feature = "bridge"), allow(unreachable_pub, reason = "only the bridge exports it"))]
+pub struct WorkGuard {
+    all: RunningWork,
+    id: u64,
+    ended: CancellationToken,
+}
+
+#[cfg(feature = "bridge")]
+impl WorkGuard {
+    /// Lets closing proceed without this work.
+    pub fn end(&self) {
+        self.ended.cancel();
+    }
+
+    /// Records that the work has seen that it must stop. If the client is closing, a job then gets no result.
+    pub fn mark_interrupted(&self) {
+        let owner = locked(&self.all.0.entries).get(&self.id).map(|entry| entry.owner);
+        if let Some(owner) = owner {
+            self.all.mark_interrupted(owner);
+        }
+    }
+}
+
+impl Drop for WorkGuard {
+    fn drop(&mut self) {
+        locked(&self.all.0.entries).remove(&self.id);
+        self.ended.cancel();
+    }
+}

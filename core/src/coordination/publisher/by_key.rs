@@ -1,0 +1,76 @@
+//! The publishers of one client for each key, in the order in which they were started.
+//!
+//! Their writes may reach etcd in any order, so this order decides which of them keeps the key: the later one.
+//!
+//! A publisher keeps one key in etcd under a lease: a registered instance, or a key of `Kv::publish`.
+
+use std::collections::BTreeMap;
+use std::fmt;
+use std::sync::{Arc, Mutex};
+
+use super::shared_state::PublisherState;
+use crate::base::sync::locked;
+
+/// A publisher is listed until its leases have ended.
+#[derive(Default)]
+pub(super) struct PublishersByKey(Mutex<BTreeMap<Vec<u8>, Vec<Arc<PublisherState>>>>);
+
+/// Whose lease a key is under, if not under ours.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Writer {
+    /// A publisher that this client has started before ours.
+    Earlier,
+    /// A publisher that this client has started after ours.
+    Later,
+    /// Another client, or nobody.
+    Foreign,
+}
+
+impl PublishersByKey {
+    pub(super) fn add(&self, publisher: &Arc<PublisherState>) {
+        locked(&self.0).entry(publisher.key.to_vec()).or_insert_with(|| Vec::with_capacity(1)).push(publisher.clone());
+    }
+
+    pub(super) fn remove(&self, publisher: &Arc<PublisherState>) {
+        let mut all = locked(&self.0);
+        if let Some(publishers) = all.get_mut(&*publisher.key) {
+            publishers.retain(|other| !Arc::ptr_eq(other, publisher));
+            if publishers.is_empty() {
+                all.remove(&*publisher.key);
+            }
+        }
+    }
+
+    /// The publishers of `key` that their owners have ended, and whose key may still be in etcd.
+    pub(super) fn being_removed(&self, key: &[u8]) -> Vec<Arc<PublisherState>> {
+        self.of_key(key).into_iter().filter(|publisher| publisher.status().is_ended_by_owner).collect()
+    }
+
+    /// Who has `lease`, as seen from the publisher `ours`.
+    pub(super) fn writer(&self, ours: &Arc<PublisherState>, lease: i64) -> Writer {
+        let mut writer = Writer::Earlier;
+        for publisher in self.of_key(&ours.key) {
+            if Arc::ptr_eq(&publisher, ours) {
+                writer = Writer::Later;
+            } else if publisher.status().lease.as_ref().is_some_and(|theirs| theirs.id() == lease) {
+                return writer;
+            }
+        }
+        Writer::Foreign
+    }
+
+    #[cfg(feature = "bridge")]
+    pub(super) fn all(&self) -> Vec<Arc<PublisherState>> {
+        locked(&self.0).values().flatten().cloned().collect()
+    }
+
+    fn of_key(&self, key: &[u8]) -> Vec<Arc<PublisherState>> {
+        locked(&self.0).get(key).cloned().unwrap_or_default()
+    }
+}
+
+impl fmt::Debug for PublishersByKey {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("PublishersByKey").finish_non_exhaustive()
+    }
+}

@@ -1,0 +1,348 @@
+//! Requests for keys and values. [`Kv`](crate::Kv) offers them to users, and all other features use them.
+
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
+
+use etcd_client::proto::{PbDeleteResponse, PbResponseHeader, PbTxnOpResponse, PbTxnResponse};
+
+use crate::base::error::{Error, ErrorKind, Result, printable};
+use crate::base::tasks::Tasks;
+use crate::base::time::Deadline;
+use crate::transport::wire::{Operation, PutRequest, Request, TxnRequest};
+use crate::transport::{Call, CallKind, Transport};
+
+mod get_batch;
+mod key_value;
+mod range;
+mod slot;
+mod txn;
+
+pub(crate) use self::get_batch::GetBatcher;
+pub(crate) use self::key_value::Snapshot;
+pub use self::key_value::{KeyValue, Listing, PutOptions, PutResult};
+pub use self::range::{Order, Range, SortBy};
+pub(crate) use self::range::{check_key, check_lease};
+pub use self::txn::{Cmp, Compare, Guard, Op, OpResult, Txn, TxnResult};
+
+/// How many keys are read with one request when a range may have any size: first `MIN_PAGE`, and then up to twice as
+/// many each time, as long as they probably have at most `PAGE_BYTES`. Larger pages are faster, because the server
+/// counts the rest of the range for each one.
+const MIN_PAGE: usize = 1000;
+const MAX_PAGE: usize = 4000;
+const PAGE_BYTES: usize = 1 << 20;
+
+/// How long to wait for the response to a write before checking separately whether it was applied. A write is sent only
+/// once. If the member that received it is frozen, the response would not come until the request's own deadline,
+/// although the other members work.
+pub(crate) const WRITE_RESPONSE_TIMEOUT: Duration = Duration::from_millis(1500);
+
+/// The revision at which a range was read, and the cluster that it was read from.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct StoreRevision {
+    pub(crate) revision: i64,
+    /// The id of the cluster. 0 if unknown.
+    pub(crate) cluster: u64,
+    /// The raft term. 0 if unknown.
+    pub(crate) term: u64,
+}
+
+/// Sends requests for keys and values on behalf of one operation, with its name and deadline. Does not keep the client
+/// alive.
+#[derive(Clone, Debug)]
+pub(crate) struct KvClient {
+    transport: Transport,
+    tasks: Tasks,
+    /// How long each request may take.
+    request_timeout: Duration,
+    /// When all requests must have ended.
+    deadline: Deadline,
+    op: &'static str,
+    /// Whether requests are allowed while the client closes. True for cleanup requests.
+    allowed_while_closing: bool,
+    /// How ranges are read.
+    read_kind: CallKind,
+}
+
+impl KvClient {
+    pub(crate) fn new(transport: Transport, tasks: Tasks, request_timeout: Duration) -> Self {
+        Self {
+            transport,
+            tasks,
+            request_timeout,
+            deadline: Deadline::NEVER,
+            op: "kv",
+            allowed_while_closing: false,
+            read_kind: CallKind::Read,
+        }
+    }
+
+    /// Sets the operation's name, which errors contain.
+    pub(crate) fn with_op(mut self, op: &'static str) -> Self {
+        self.op = op;
+        self
+    }
+
+    /// Sets the timeout of each request. None keeps the current one.
+    pub(crate) fn with_request_timeout(mut self, timeout: Option<Duration>) -> Self {
+        self.request_timeout = timeout.unwrap_or(self.request_timeout);
+        self
+    }
+
+    /// For an operation with several requests: all of them end by `deadline`, and each still has the request timeout.
+    pub(crate) fn with_deadline(mut self, deadline: Deadline) -> Self {
+        self.deadline = deadline;
+        self
+    }
+
+    /// For cleanup requests, which are also sent while the client closes.
+    pub(crate) fn allow_while_closing(mut self) -> Self {
+        self.allowed_while_closing = true;
+        self
+    }
+
+    /// For the library's own reads of any size. Once one was sent, it takes as long as it needs.
+    pub(crate) fn for_snapshots(mut self) -> Self {
+        self.read_kind = CallKind::Snapshot;
+        self
+    }
+
+    pub(crate) fn op(&self) -> &'static str {
+        self.op
+    }
+
+    pub(crate) fn request_timeout(&self) -> Duration {
+        self.request_timeout
+    }
+
+    pub(crate) fn transport(&self) -> &Transport {
+        &self.transport
+    }
+
+    /// The deadline of a request that begins now.
+    pub(crate) fn deadline(&self) -> Deadline {
+        self.deadline.min(Deadline::after(self.request_timeout))
+    }
+
+    /// Runs a request. Fails with `Closed` as soon as the client closes; `sent` then says whether a write may have been
+    /// applied.
+    pub(crate) async fn unless_closing<T>(
+        &self,
+        sent: &AtomicBool,
+        writes: bool,
+        request: impl Future<Output = Result<T>>,
+    ) -> Result<T> {
+        if self.allowed_while_closing {
+            return request.await;
+        }
+        if self.tasks.is_closing() {
+            return Err(self.tasks.closed_error(self.op));
+        }
+        tokio::select! {
+            biased;
+            // A request that fails while the client closes fails because of it.
+            result = request => result.map_err(|error| match self.tasks.is_closing() {
+                true => self.tasks.closed_error(self.op).with_maybe_applied(error.maybe_applied()),
+                false => error,
+            }),
+            // The request was dropped before this runs.
+            () = self.tasks.closing() => {
+                Err(self.tasks.closed_error(self.op).with_maybe_applied(writes && sent.load(Ordering::Relaxed)))
+            }
+        }
+    }
+
+    pub(crate) async fn get(&self, key: Vec<u8>) -> Result<Option<KeyValue>> {
+        Ok(self.list(Range::key(key)).await?.kvs.pop())
+    }
+
+    /// Sends one request, with the timeout that is set here.
+    pub(crate) async fn call<R: Request>(&self, request: &R, key: &[u8], kind: CallKind) -> Result<R::Response> {
+        self.call_tracking_sent(request, key, kind, &AtomicBool::new(false)).await
+    }
+
+    /// As [`KvClient::call`]. Sets `sent` once the request may have reached a server, also if the future is dropped.
+    pub(crate) async fn call_tracking_sent<R: Request>(
+        &self,
+        request: &R,
+        key: &[u8],
+        kind: CallKind,
+        sent: &AtomicBool,
+    ) -> Result<R::Response> {
+        let call = Call { op: self.op, key, deadline: self.deadline(), kind, sent: Some(sent) };
+        self.unless_closing(sent, !kind.is_read(), self.transport.call(call, request)).await
+    }
+
+    pub(crate) async fn list(&self, range: Range) -> Result<Listing> {
+        Ok(self.read(range).await?.0)
+    }
+
+    /// The current revision of the store. Fails if the user may not read `range`.
+    pub(crate) async fn store_revision(&self, range: Range) -> Result<StoreRevision> {
+        Ok(self.read(range.count_only()).await?.1)
+    }
+
+    /// Reads a range with one request.
+    async fn read(&self, range: Range) -> Result<(Listing, StoreRevision)> {
+        range.check(self.op)?;
+        let response = self.call(&range.to_get(), &range.key, self.read_kind).await;
+        let response = response.map_err(|error| with_denied_range(error, &range.key, &range.end))?;
+        let listing = Listing {
+            revision: self.revision_of(response.header.as_ref())?,
+            kvs: response.kvs.into_iter().map(KeyValue::from).collect(),
+            count: u64::try_from(response.count).unwrap_or(0),
+            more: response.more,
+        };
+        let (cluster, term) = response.header.map_or((0, 0), |header| (header.cluster_id, header.raft_term));
+        let store = StoreRevision { revision: listing.revision, cluster, term };
+        Ok((listing, store))
+    }
+
+    /// Reads a range of any size, page by page, all at the same revision: that of the range if it has one, otherwise
+    /// that of the first page. Returns that revision and the cluster's id.
+    ///
+    /// Calls `on_page` with each page while etcd prepares the next one.
+    pub(crate) async fn for_each_page(
+        &self,
+        mut range: Range,
+        mut on_page: impl FnMut(Vec<KeyValue>),
+    ) -> Result<StoreRevision> {
+        let (mut page, store) = self.read(range.clone().limit(MIN_PAGE as u32)).await?;
+        // The header of a response has the store's current revision, even if the range names an older one.
+        let revision = if range.revision() == 0 { page.revision } else { range.revision() };
+        let malformed = |_| self.malformed("a page of another range");
+        while let Some(next) = range.next_page(&page).map_err(malformed)? {
+            range = next;
+            let reading = self.list(range.clone().limit(next_limit(&page.kvs)));
+            let handling_page = async {
+                // On a runtime with one thread, this lets the connection send the request.
+                tokio::task::yield_now().await;
+                on_page(std::mem::take(&mut page.kvs));
+            };
+            let (read, ()) = tokio::join!(reading, handling_page);
+            page = read?;
+            // Without this check, a server that repeats a page would cause an endless loop.
+            if page.kvs.first().is_none_or(|kv| kv.key < range.key) {
+                return Err(self.malformed("a page that does not follow the one before"));
+            }
+        }
+        on_page(page.kvs);
+        Ok(StoreRevision { revision, ..store })
+    }
+
+    /// As [`KvClient::for_each_page`], but returns all keys at once.
+    pub(crate) async fn list_all(&self, range: Range) -> Result<Snapshot> {
+        let mut kvs = Vec::new();
+        let revision = self.for_each_page(range, |page| kvs.extend(page)).await?.revision;
+        Ok(Snapshot { revision, kvs })
+    }
+
+    pub(crate) async fn put(&self, key: Vec<u8>, value: Vec<u8>, lease: i64, kind: CallKind) -> Result<i64> {
+        Ok(self.send_put(PutRequest { key, value, lease, prev_kv: false }, kind).await?.revision)
+    }
+
+    pub(crate) async fn put_with_prev(&self, key: Vec<u8>, value: Vec<u8>, lease: i64) -> Result<PutResult> {
+        self.send_put(PutRequest { key, value, lease, prev_kv: true }, CallKind::Write).await
+    }
+
+    async fn send_put(&self, request: PutRequest, kind: CallKind) -> Result<PutResult> {
+        check_key(self.op, &request.key)?;
+        check_lease(self.op, request.lease)?;
+        let response = self.call(&request, &request.key, kind).await?;
+        // The request was executed, even if the response is malformed.
+        let revision = self.revision_of(response.header.as_ref()).map_err(|error| error.with_maybe_applied(true))?;
+        Ok(PutResult { revision, prev_kv: response.prev_kv.map(KeyValue::from) })
+    }
+
+    pub(crate) async fn delete(&self, range: Range) -> Result<u64> {
+        Ok(number_deleted(&self.send_delete(&range, false).await?))
+    }
+
+    /// Deletes a range. Returns the count and the revision, and with `prev_kv` the deleted keys with their values.
+    pub(crate) async fn delete_and_report(&self, range: Range, prev_kv: bool) -> Result<Listing> {
+        let response = self.send_delete(&range, prev_kv).await?;
+        let revision = self.revision_of(response.header.as_ref()).map_err(|error| error.with_maybe_applied(true))?;
+        let count = number_deleted(&response);
+        Ok(Listing { kvs: response.prev_kvs.into_iter().map(KeyValue::from).collect(), count, more: false, revision })
+    }
+
+    async fn send_delete(&self, range: &Range, prev_kv: bool) -> Result<PbDeleteResponse> {
+        range.check_delete(self.op)?;
+        let response = self.call(&range.to_delete(prev_kv), &range.key, CallKind::Write).await;
+        response.map_err(|error| with_denied_range(error, &range.key, &range.end))
+    }
+
+    /// The caller sets `kind`, because only the caller knows whether the transaction may be sent twice.
+    pub(crate) async fn commit(&self, txn: Txn, kind: CallKind) -> Result<TxnResult> {
+        self.commit_tracking_sent(txn, kind, &AtomicBool::new(false)).await
+    }
+
+    /// As [`KvClient::commit`]. Sets `sent` as [`KvClient::call_tracking_sent`] does.
+    pub(crate) async fn commit_tracking_sent(&self, txn: Txn, kind: CallKind, sent: &AtomicBool) -> Result<TxnResult> {
+        txn.check(self.op)?;
+        let key = txn.first_key().to_vec();
+        let request = txn.into_request();
+        let response = self.call_tracking_sent(&request, &key, kind, sent).await?;
+        // Only the outermost response needs a header.
+        let result = self.revision_of(response.header.as_ref()).and_then(|_| self.to_txn_result(&request, response));
+        // The request was executed, even if the response is malformed.
+        result.map_err(|error| error.with_maybe_applied(!kind.is_read()))
+    }
+
+    /// Pairs each result with its operation, so the result is nested no deeper than the request.
+    fn to_txn_result(&self, request: &TxnRequest, response: PbTxnResponse) -> Result<TxnResult> {
+        use PbTxnOpResponse::{ResponseDeleteRange, ResponsePut, ResponseRange, ResponseTxn};
+        let ops = if response.succeeded { &request.success } else { &request.failure };
+        // The caller must not mistake a missing result for an absent key.
+        if response.responses.len() != ops.len() {
+            return Err(self.malformed("a response with the wrong number of results"));
+        }
+        let mut results = Vec::with_capacity(ops.len());
+        for (op, response) in ops.iter().zip(response.responses) {
+            results.push(match (&op.request, response.response) {
+                (Some(Operation::Put(op)), Some(ResponsePut(put))) => match op.prev_kv {
+                    true => OpResult::PutWithPrev(put.prev_kv.map(KeyValue::from)),
+                    false => OpResult::Put,
+                },
+                (Some(Operation::Range(_)), Some(ResponseRange(range))) => {
+                    OpResult::Get(range.kvs.into_iter().map(KeyValue::from).collect())
+                }
+                (Some(Operation::DeleteRange(op)), Some(ResponseDeleteRange(delete))) => match op.prev_kv {
+                    true => OpResult::DeleteWithPrev(delete.prev_kvs.into_iter().map(KeyValue::from).collect()),
+                    false => OpResult::Delete(number_deleted(&delete)),
+                },
+                (Some(Operation::Txn(op)), Some(ResponseTxn(inner))) => OpResult::Txn(self.to_txn_result(op, inner)?),
+                _ => return Err(self.malformed("an operation without a result of its kind")),
+            });
+        }
+        let revision = response.header.map_or(0, |header| header.revision);
+        Ok(TxnResult { succeeded: response.succeeded, revision, results })
+    }
+
+    fn revision_of(&self, header: Option<&PbResponseHeader>) -> Result<i64> {
+        header.map(|header| header.revision).ok_or_else(|| self.malformed("a response without a header"))
+    }
+
+    fn malformed(&self, what: &str) -> Error {
+        Error::new(ErrorKind::Malformed, self.op).with_detail(format!("the server sent {what}"))
+    }
+}
+
+fn number_deleted(response: &PbDeleteResponse) -> u64 {
+    u64::try_from(response.deleted).unwrap_or(0)
+}
+
+/// How many keys to read next, after this page.
+fn next_limit(page: &[KeyValue]) -> u32 {
+    let bytes: usize = page.iter().map(|kv| kv.key.len() + kv.value.len()).sum();
+    let fitting = page.len().saturating_mul(PAGE_BYTES) / bytes.max(1);
+    fitting.min(2 * page.len()).clamp(MIN_PAGE, MAX_PAGE) as u32
+}
+
+/// Adds the end of the range to a `PermissionDenied`, because the user may have the permission for its first key. For
+/// a prefix, the key in the error already identifies the range.
+pub(crate) fn with_denied_range(error: Error, key: &[u8], end: &[u8]) -> Error {
+    if error.kind() != ErrorKind::PermissionDenied || end.is_empty() || Range::prefix(key).end == end {
+        return error;
+    }
+    error.append_detail(&format!("for the range from this key up to {}", printable(end)))
+}

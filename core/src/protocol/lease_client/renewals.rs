@@ -1,0 +1,303 @@
+//! Decides when to renew which lease on one keep-alive stream. No I/O, and the time is a parameter.
+//!
+//! A renewal is due a third of the TTL after the last confirmed one was sent, with jitter, and then rounded so that
+//! those of many leases are sent together. Each lease has at most one renewal in flight. The server processes a
+//! stream's renewals one after the other, so at most [`MAX_IN_FLIGHT`] are in flight. Of the renewals that are due, the
+//! lease that would expire first is renewed first, so a short TTL never waits behind a thousand long ones.
+//!
+//! If responses have a known delay, as behind etcd's gRPC proxy, renewals are sent earlier by that time, and a stream
+//! without responses counts as silent that much later.
+//!
+//! A renewal is overdue when half the TTL has passed since the last confirmed one was sent.
+
+use std::collections::{BTreeSet, HashMap, VecDeque};
+use std::time::Duration;
+
+use super::{Lease, LeaseEnd, Ttl};
+use crate::base::time::{SuspendAwareInstant, jittered};
+use crate::transport::timing::{MAX_RENEWAL_TIMEOUT, MIN_RENEWAL_TIMEOUT, doubled};
+
+/// The maximum number of renewals in flight on a stream.
+pub(super) const MAX_IN_FLIGHT: usize = 32;
+
+/// After a lease has caused this many streams to end, it gets a stream of its own.
+const MAX_STREAM_FAILURES: u8 = 2;
+
+#[derive(Debug)]
+struct Entry {
+    lease: Lease,
+    /// When the renewal becomes overdue or, if it is already overdue, when the lease expires. NEVER after that.
+    deadline: SuspendAwareInstant,
+    renewal: Renewal,
+    stream_failures: u8,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Renewal {
+    DueAt(SuspendAwareInstant),
+    /// Due. The lease expires at this time.
+    Due(SuspendAwareInstant),
+    /// Sent at this time.
+    InFlight(SuspendAwareInstant),
+}
+
+/// What a response meant.
+#[derive(Debug, PartialEq, Eq)]
+pub(super) enum RenewalOutcome {
+    Renewed,
+    /// The lease existed, but its TTL has passed since. It is renewed again.
+    Late,
+    /// The lease is lost and was removed.
+    Gone,
+    /// The lease is not on this stream, or no renewal was in flight.
+    Unexpected,
+}
+
+/// The renewals in flight on a stream that was set aside, in order, with the times at which they were sent.
+#[derive(Debug)]
+pub(super) struct Unanswered(Vec<(i64, SuspendAwareInstant)>);
+
+/// The leases of one stream.
+#[derive(Debug, Default)]
+pub(super) struct Renewals {
+    entries: HashMap<i64, Entry>,
+    /// The renewals that are not due yet, by the time when they are.
+    not_yet_due: BTreeSet<(SuspendAwareInstant, i64)>,
+    /// The renewals that are due, by the time when the lease expires.
+    due: BTreeSet<(SuspendAwareInstant, i64)>,
+    /// The deadlines of all leases.
+    deadlines: BTreeSet<(SuspendAwareInstant, i64)>,
+    /// In the order of sending, which is also the order of the responses.
+    in_flight: VecDeque<i64>,
+    last_response: Option<SuspendAwareInstant>,
+    /// The number of streams in a row that ended without a response.
+    unanswered_streams: u32,
+    /// How late the responses normally are.
+    response_delay: Duration,
+    /// By how much timeouts grow, because etcd or the network is slow.
+    slowness: Duration,
+    /// How many renewals became overdue.
+    overdue: u64,
+}
+
+impl Renewals {
+    pub(super) fn is_empty(&self) -> bool {
+        self.entries.is_empty()
+    }
+
+    pub(super) fn len(&self) -> usize {
+        self.entries.len()
+    }
+
+    /// Whether a renewal is in flight.
+    pub(super) fn has_in_flight(&self) -> bool {
+        !self.in_flight.is_empty()
+    }
+
+    /// How many renewals became overdue since the last call.
+    pub(super) fn take_overdue(&mut self) -> u64 {
+        std::mem::take(&mut self.overdue)
+    }
+
+    pub(super) fn set_response_delay(&mut self, delay: Duration) {
+        self.response_delay = delay;
+    }
+
+    pub(super) fn set_slowness(&mut self, slowness: Duration) {
+        self.slowness = slowness;
+    }
+
+    pub(super) fn add(&mut self, lease: Lease) {
+        let id = lease.id();
+        let due = due_after(lease.last_renewal_sent_at(), lease.ttl());
+        let deadline = lease.overdue_at();
+        self.not_yet_due.insert((due, id));
+        self.deadlines.insert((deadline, id));
+        self.entries.insert(id, Entry { lease, deadline, renewal: Renewal::DueAt(due), stream_failures: 0 });
+    }
+
+    pub(super) fn remove(&mut self, id: i64) -> Option<Lease> {
+        let entry = self.entries.remove(&id)?;
+        self.deadlines.remove(&(entry.deadline, id));
+        match entry.renewal {
+            Renewal::DueAt(at) => drop(self.not_yet_due.remove(&(at, id))),
+            Renewal::Due(expiry) => drop(self.due.remove(&(expiry, id))),
+            Renewal::InFlight(_) => self.in_flight.retain(|other| *other != id),
+        }
+        Some(entry.lease)
+    }
+
+    /// Removes and returns all leases.
+    pub(super) fn take_all(&mut self) -> Vec<Lease> {
+        std::mem::take(self).entries.into_values().map(|entry| entry.lease).collect()
+    }
+
+    /// Removes and returns the leases that are lost because they have expired at `now`. Wakes the tasks that wait for
+    /// an overdue renewal. The leases of service registrations stay: the next response shows whether they still exist.
+    pub(super) fn take_expired(&mut self, now: SuspendAwareInstant) -> Vec<Lease> {
+        let mut lost = Vec::new();
+        while let Some(&(at, id)) = self.deadlines.first()
+            && at <= now
+        {
+            self.deadlines.pop_first();
+            let Some(entry) = self.entries.get_mut(&id) else { continue };
+            let until = entry.lease.held_until();
+            if until <= at && entry.lease.purpose().ends_at_deadline() {
+                lost.extend(self.remove(id));
+                continue;
+            }
+            entry.lease.notify_overdue();
+            self.overdue += u64::from(until > at);
+            entry.deadline = if until > at { until } else { SuspendAwareInstant::NEVER };
+            self.deadlines.insert((entry.deadline, id));
+        }
+        lost
+    }
+
+    /// The lease to renew now, whose renewal then counts as in flight. None if [`MAX_IN_FLIGHT`] is reached or
+    /// nothing is due.
+    pub(super) fn next_to_send(&mut self, now: SuspendAwareInstant) -> Option<i64> {
+        while let Some(&(at, id)) = self.not_yet_due.first()
+            && at <= now.plus(self.response_delay)
+        {
+            self.not_yet_due.pop_first();
+            self.make_due(id);
+        }
+        if self.in_flight.len() >= MAX_IN_FLIGHT {
+            return None;
+        }
+        let (_, id) = self.due.pop_first()?;
+        self.in_flight.push_back(id);
+        if self.in_flight.len() == 1 {
+            // Silence is measured from here, not from a response that came long ago.
+            self.last_response = Some(now);
+        }
+        if let Some(entry) = self.entries.get_mut(&id) {
+            entry.renewal = Renewal::InFlight(now);
+        }
+        Some(id)
+    }
+
+    /// Records a response: the lease has `ttl` more seconds, or no longer exists if `ttl` is 0.
+    pub(super) fn handle_response(&mut self, id: i64, ttl: i64, now: SuspendAwareInstant) -> RenewalOutcome {
+        self.last_response = Some(now);
+        self.unanswered_streams = 0;
+        let Some(entry) = self.entries.get_mut(&id) else { return RenewalOutcome::Unexpected };
+        let Renewal::InFlight(sent) = entry.renewal else { return RenewalOutcome::Unexpected };
+        let is_confirmed = ttl > 0 && entry.lease.record_renewal(Ttl::granted(ttl), sent, now);
+        let may_exist = ttl > 0 && !entry.lease.purpose().ends_at_deadline() && entry.lease.why_ended().is_none();
+        if !is_confirmed && !may_exist {
+            entry.lease.mark_lost(if ttl <= 0 { LeaseEnd::NotFound } else { LeaseEnd::Expired });
+            self.remove(id);
+            return RenewalOutcome::Gone;
+        }
+        self.in_flight.retain(|other| *other != id);
+        if !is_confirmed {
+            // The response took longer than the TTL, so the lease may have ended since. Another renewal shows it.
+            self.make_due(id);
+            return RenewalOutcome::Late;
+        }
+        self.deadlines.remove(&(entry.deadline, id));
+        entry.stream_failures = 0;
+        entry.deadline = entry.lease.overdue_at();
+        self.deadlines.insert((entry.deadline, id));
+        // Measured from when the renewal was sent, so that a slow response does not delay the next renewal.
+        let due = due_after(sent, entry.lease.ttl());
+        entry.renewal = Renewal::DueAt(due);
+        self.not_yet_due.insert((due, id));
+        RenewalOutcome::Renewed
+    }
+
+    fn make_due(&mut self, id: i64) {
+        if let Some(entry) = self.entries.get_mut(&id) {
+            let expiry = entry.lease.held_until();
+            entry.renewal = Renewal::Due(expiry);
+            self.due.insert((expiry, id));
+        }
+    }
+
+    /// Records that the stream has ended. The renewals in flight are due again at once. `is_server_error` means that
+    /// the server ended it with an error, which concerns the renewal that it was processing. If the lease of that
+    /// renewal has now ended a stream twice, removes and returns it.
+    pub(super) fn stream_ended(&mut self, is_server_error: bool) -> Option<Lease> {
+        let suspect = self.in_flight.front().copied().filter(|_| is_server_error);
+        for id in std::mem::take(&mut self.in_flight) {
+            self.make_due(id);
+        }
+        self.last_response = None;
+        self.unanswered_streams = self.unanswered_streams.saturating_add(1);
+        let entry = self.entries.get_mut(&suspect?)?;
+        entry.stream_failures = entry.stream_failures.saturating_add(1);
+        // The only lease on a stream affects no other lease.
+        if entry.stream_failures >= MAX_STREAM_FAILURES && self.entries.len() > 1 {
+            self.remove(suspect?)
+        } else {
+            None
+        }
+    }
+
+    /// The renewals in flight, for a stream that stays open after [`Renewals::stream_ended`].
+    pub(super) fn unanswered(&self) -> Unanswered {
+        let with_time = |id: &i64| match self.entries.get(id)?.renewal {
+            Renewal::InFlight(sent) => Some((*id, sent)),
+            _ => None,
+        };
+        Unanswered(self.in_flight.iter().filter_map(with_time).collect())
+    }
+
+    /// Returns to a stream that was set aside. Its responses count from when it has sent the renewals, not from when a
+    /// later stream has.
+    pub(super) fn resume(&mut self, unanswered: Unanswered) {
+        self.stream_ended(false);
+        for (id, sent) in unanswered.0 {
+            if let Some(entry) = self.entries.get_mut(&id)
+                && let Renewal::Due(expiry) = entry.renewal
+            {
+                self.due.remove(&(expiry, id));
+                entry.renewal = Renewal::InFlight(sent);
+                self.in_flight.push_back(id);
+            }
+        }
+    }
+
+    /// When the stream counts as silent: a renewal is in flight and no response came for a sixth of the shortest TTL.
+    /// This time doubles, up to eightfold, after each stream in a row without a response, because the network may be
+    /// slow.
+    fn silent_at(&self) -> Option<SuspendAwareInstant> {
+        let shortest = self.in_flight.iter().filter_map(|id| self.entries.get(id)).map(|entry| entry.lease.ttl()).min();
+        let timeout = (shortest? / 6).clamp(MIN_RENEWAL_TIMEOUT, MAX_RENEWAL_TIMEOUT);
+        let timeout = doubled(timeout, self.unanswered_streams, 8 * timeout) + self.slowness.min(shortest? / 6);
+        Some(self.last_response?.plus(timeout + self.response_delay))
+    }
+
+    pub(super) fn is_silent(&self, now: SuspendAwareInstant) -> bool {
+        self.silent_at().is_some_and(|at| at <= now)
+    }
+
+    /// When [`Renewals::take_expired`] must be called if no response arrives.
+    pub(super) fn next_deadline(&self) -> Option<SuspendAwareInstant> {
+        self.deadlines.first().map(|(at, _)| *at).filter(|at| *at != SuspendAwareInstant::NEVER)
+    }
+
+    /// When the next action is due if no response arrives.
+    pub(super) fn wake_at(&self) -> Option<SuspendAwareInstant> {
+        let due = match self.due.is_empty() {
+            true => self.not_yet_due.first().map(|(at, _)| at.minus(self.response_delay)),
+            false => Some(SuspendAwareInstant::ZERO),
+        };
+        let due = due.filter(|_| self.in_flight.len() < MAX_IN_FLIGHT);
+        [due, self.next_deadline(), self.silent_at()].into_iter().flatten().min()
+    }
+}
+
+/// When to renew a lease whose last renewal was sent at `sent`. The leases of a machine that are due within a 32nd of
+/// the TTL are due at the same time: a renewal costs several times as much if it is sent alone.
+fn due_after(sent: SuspendAwareInstant, ttl: Duration) -> SuspendAwareInstant {
+    let step = (ttl / 32).as_nanos().max(1) as u64;
+    let due = sent.plus(jittered(ttl / 3)).as_nanos();
+    // The time cannot be rounded up only where the clock cannot be read. Then the lease counts as expired anyway.
+    SuspendAwareInstant::from_nanos(due.checked_next_multiple_of(step).unwrap_or(due))
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,239 @@
+//! Resilient watches. Every feature that waits for changes uses them.
+//!
+//! A [`Watch`] yields the changes of a range in revision order, without duplicates, and without gaps for a consumer
+//! that keeps up. It resumes after any failure, with jittered backoff, until it is dropped. Its buffer is bounded. A
+//! slow consumer gets only the newest change of each key, marked as coalesced. If it is slower still, it gets an
+//! [`Update::Resync`], as after a compaction or a restore of the cluster. [`Delivery`] says which consumer counts as
+//! slow; for the others, the watch pauses. Changes are never lost silently, and no consumer delays other watches.
+//!
+//! Every watch continues from its revision, unless etcd has shown that the next changes are gone ([`ResyncCause`]). Only
+//! then do watches differ: a lossless one ends, any other reads a snapshot (`recovery.rs`).
+//!
+//! A watch detects a restored cluster by its different id. If the id is the same, it detects the restore when it
+//! resumes and the store has other changes at the revisions that it has seen, or if a linearizable read finds the store
+//! behind them or in an earlier raft term. If none of this holds, a watch that was disconnected until the restored
+//! cluster had reached its revision misses the changes that this cluster has made.
+//!
+//! Many watches share one stream (`stream.rs`), which is always read. `cursor.rs` and `buffer.rs` decide without I/O
+//! where to resume and which changes were already seen. `consumer.rs` is what other modules use, and `staleness.rs`
+//! says how old their state may be. `grpc_proxy.rs` keeps etcd's gRPC proxy from skipping changes.
+//!
+//! # Costs
+//! The first watch of a client opens a stream, which is one request. Each further watch is a message on that stream. A
+//! snapshot is at most one request per 1,000 keys. Resuming at a member that lags, or after a refusal, is one request.
+
+use std::sync::atomic::AtomicI64;
+use std::sync::{Arc, Mutex};
+use std::time::Duration;
+
+pub(crate) use self::consumer::Watch;
+use self::cursor::Cursor;
+pub use self::staleness::Staleness;
+pub(crate) use self::target::Delivery;
+use self::target::Target;
+use crate::base::sync::locked;
+use crate::base::tasks::Tasks;
+pub(crate) use crate::protocol::kv_client::Snapshot;
+use crate::protocol::kv_client::{KeyValue, KvClient, Range, StoreRevision};
+
+mod buffer;
+mod consumer;
+mod cursor;
+mod fragments;
+mod grpc_proxy;
+mod recovery;
+mod staleness;
+mod stream;
+mod subscription;
+mod target;
+
+/// The maximum number of watches on one stream. 896 is 7/8 of 1,024: with one more entry, the hash table would double
+/// in size.
+const WATCHES_PER_STREAM: usize = 896;
+
+/// How long to wait before watching a key that this client has created. Many keys are deleted earlier, and then need no
+/// watch.
+pub(crate) const OWN_KEY_WATCH_DELAY: Duration = Duration::from_millis(20);
+
+/// One change of a key.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) enum Change {
+    Put { kv: KeyValue, prev_kv: PrevKv },
+    Delete { key: Vec<u8>, revision: i64, prev_kv: PrevKv },
+}
+
+/// The key as it was before a change, if the watch requested it and etcd still has it.
+pub(crate) type PrevKv = Option<Box<KeyValue>>;
+
+impl Change {
+    pub(crate) fn key(&self) -> &[u8] {
+        match self {
+            Change::Put { kv, .. } => &kv.key,
+            Change::Delete { key, .. } => key,
+        }
+    }
+
+    pub(crate) fn revision(&self) -> i64 {
+        match self {
+            Change::Put { kv, .. } => kv.mod_revision,
+            Change::Delete { revision, .. } => *revision,
+        }
+    }
+
+    /// The approximate memory that this change occupies.
+    fn memory_size(&self) -> usize {
+        let kv_size = |kv: &KeyValue| kv.key.len() + kv.value.len();
+        let (content, prev_kv) = match self {
+            Change::Put { kv, prev_kv } => (kv_size(kv), prev_kv),
+            Change::Delete { key, prev_kv, .. } => (key.len(), prev_kv),
+        };
+        let previous = prev_kv.as_ref().map_or(0, |kv| kv_size(kv) + size_of::<KeyValue>());
+        content + previous + size_of::<Change>()
+    }
+}
+
+/// What a watch yields.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) enum Update {
+    /// All changes of one revision. If the consumer was slow, only the newest change of each key is kept, and
+    /// `coalesced` is true. Coalesced changes add up to a state that really existed only once `is_consistent` is true.
+    Events { revision: i64, changes: Vec<Change>, coalesced: bool, is_consistent: bool },
+    /// The events since the last update are lost. This is the current state.
+    Resync(Snapshot),
+    /// Whether the watch is connected. While it is not, events are delayed.
+    Connected(bool),
+}
+
+/// Why the next changes are not available, so that a snapshot replaces them or a lossless watch ends.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum ResyncCause {
+    Compacted,
+    OtherCluster,
+    /// The store lacks revisions that the watch has seen, or has other changes there.
+    Restored,
+    /// Not for a lossless watch, which pauses.
+    SlowConsumer,
+    /// etcd's gRPC proxy has dropped the creation of the watch. Not for a lossless watch, which keeps trying.
+    DroppedByProxy,
+    /// etcd's gRPC proxy may skip changes, because the watch has no range of its own. Only for a lossless watch.
+    SharedAtProxy,
+}
+
+/// The watches of one client. Clones share them.
+#[derive(Clone, Debug)]
+pub(crate) struct Watches(Arc<Inner>);
+
+#[derive(Debug)]
+struct Inner {
+    kv_client: KvClient,
+    tasks: Tasks,
+    streams: Mutex<Vec<stream::Handle>>,
+    last_id: AtomicI64,
+}
+
+impl Watches {
+    pub(crate) fn new(kv_client: KvClient, tasks: Tasks) -> Self {
+        let streams = Mutex::new(Vec::new());
+        Self(Arc::new(Inner { kv_client, tasks, streams, last_id: AtomicI64::new(stream::FIRST_ID) }))
+    }
+
+    /// Watches `range` (only its key and end matter). The first update is a snapshot.
+    pub(crate) fn snapshot_and_watch(&self, range: Range) -> Watch {
+        self.watch(range, None, false, Delivery::NewestState).listed_in_status()
+    }
+
+    /// Watches `range` from `start` on. A snapshot comes first only if the changes since then are not available.
+    /// Without `start`, a snapshot always comes first. With `prev_kv`, each change contains the previous key-value
+    /// pair. Sends no request, except that a lossless watch starts at once.
+    pub(crate) fn watch_from(&self, range: Range, start: Option<i64>, prev_kv: bool, delivery: Delivery) -> Watch {
+        let watch = self.watch(range, start.map(Cursor::at_user_revision), prev_kv, delivery).listed_in_status();
+        if delivery.is_lossless() { watch.started() } else { watch }
+    }
+
+    /// As [`Watches::watch_from`], after the revision of a read.
+    pub(crate) fn watch_after(&self, range: Range, read: StoreRevision, prev_kv: bool, delivery: Delivery) -> Watch {
+        self.watch(range, Some(Cursor::after(read)), prev_kv, delivery).listed_in_status().started()
+    }
+
+    /// Watches `key` after the revision `seen`, without a snapshot first. Sends no request.
+    pub(crate) fn changes_after(&self, key: &[u8], seen: i64) -> Watch {
+        self.watch_key(key, Cursor::new(seen.saturating_add(1)))
+    }
+
+    fn watch(&self, range: Range, start: Option<Cursor>, prev_kv: bool, delivery: Delivery) -> Watch {
+        let metrics = self.0.kv_client.transport().monitor().metrics().watches().clone();
+        let target = Target::new(range, prev_kv, delivery, Staleness::new(start.is_none()), metrics);
+        Watch::new(self.clone(), target, start)
+    }
+
+    fn watch_key(&self, key: &[u8], start: Cursor) -> Watch {
+        self.watch(Range::key(key), Some(start), false, Delivery::NewestState)
+    }
+
+    /// Waits until `key`, which existed at the revision `seen`, is gone: it was deleted or, if its create revision is
+    /// given in `created`, created again. Sends one request after each reconnection.
+    ///
+    /// # Cancel safety
+    /// Safe. Dropping the future ends the watch.
+    pub(crate) async fn wait_until_gone(&self, key: &[u8], seen: i64, created: Option<i64>) {
+        self.watch_until_gone(Cursor::new(seen.saturating_add(1)), key, created).await;
+    }
+
+    /// As [`Watches::wait_until_gone`], for a key that may be deleted at any moment. [`Watches::wait_until_gone`]
+    /// starts in the past, and etcd takes up to 100 ms to bring such a watch up to date. This one starts at the current
+    /// revision. Sends one request if the store has changed between `seen` and the start of the watch.
+    ///
+    /// # Cancel safety
+    /// Safe. Dropping the future ends the watch.
+    pub(crate) async fn wait_until_gone_from_now(&self, key: &[u8], seen: i64, created: Option<i64>) {
+        self.watch_until_gone(Cursor::at_current_revision(seen), key, created).await;
+    }
+
+    async fn watch_until_gone(&self, cursor: Cursor, key: &[u8], created: Option<i64>) {
+        let mut watch = self.watch_key(key, cursor);
+        loop {
+            match watch.next().await {
+                // A restore removes the key without an event. The watch misses that if the store has passed its
+                // revision again.
+                Update::Connected(true) if watch.take_outage() => watch.add_snapshot(),
+                update if update.shows_key_gone(created) => return,
+                _ => {}
+            }
+        }
+    }
+
+    /// A stream with room for another watch, or a new stream.
+    fn stream(&self) -> stream::Handle {
+        let mut streams = locked(&self.0.streams);
+        streams.retain(|stream| !stream.has_ended());
+        if let Some(stream) = streams.iter().find(|stream| stream.watch_count() < WATCHES_PER_STREAM) {
+            return stream.clone();
+        }
+        let stream = stream::Handle::start(self.0.kv_client.transport().clone(), &self.0.tasks);
+        streams.push(stream.clone());
+        stream
+    }
+}
+
+impl Update {
+    /// Whether this update of a single key's watch shows that the key is gone, or that it no longer has the create
+    /// revision `created`. A put that changes only the mod revision does not count. Neither a coalesced event nor a
+    /// snapshot can hide that the key was deleted and created again, because it then has another create revision. A
+    /// member that lags may still report a deletion from before `created`, which is ignored.
+    pub(crate) fn shows_key_gone(&self, created: Option<i64>) -> bool {
+        match self {
+            Update::Events { changes, .. } => changes.iter().any(|change| match change {
+                Change::Delete { revision, .. } => created.is_none_or(|created| *revision > created),
+                Change::Put { kv, .. } => created.is_some_and(|created| kv.create_revision > created),
+            }),
+            // The snapshot may come from a restored cluster, whose revisions are lower.
+            Update::Resync(snapshot) => {
+                snapshot.kvs.iter().all(|kv| created.is_some_and(|created| kv.create_revision != created))
+            }
+            Update::Connected(_) => false,
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests;

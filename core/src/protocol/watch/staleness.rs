@@ -1,0 +1,156 @@
+//! How old the known state of something watched may be. Every `age()`, the status and the metrics read it here.
+
+use std::sync::{Arc, Mutex};
+use std::time::Duration;
+
+use crate::base::sync::locked;
+use crate::base::time::SuspendAwareInstant;
+
+/// etcd confirms a watch before it sends the changes that the watch has missed, or reports that they are compacted. So
+/// if a watch fails again within this time, its age keeps counting from the earlier failure.
+const CATCH_UP_TIME: Duration = Duration::from_secs(1);
+
+/// The staleness of the state that the consumer of a watch has. Clones share it, and any thread may read it.
+///
+/// The state is current while the watch is connected and its consumer needs no snapshot (a full read of the keys).
+#[derive(Clone, Debug)]
+pub struct Staleness(Arc<Mutex<State>>);
+
+impl Staleness {
+    /// For a watch that is not connected yet.
+    pub(super) fn new(needs_snapshot: bool) -> Self {
+        Self(Arc::new(Mutex::new(State::new(needs_snapshot, SuspendAwareInstant::now()))))
+    }
+
+    /// Whether changes arrive as they happen.
+    pub(crate) fn is_current(&self) -> bool {
+        locked(&self.0).is_current()
+    }
+
+    /// For how long changes may have been missed. Zero while the state is current.
+    pub(crate) fn age(&self) -> Duration {
+        locked(&self.0).age(SuspendAwareInstant::now())
+    }
+
+    /// As [`Staleness::age`], without the age of a state from the cache file. None while the state is current.
+    pub(crate) fn age_excluding_cache(&self) -> Option<Duration> {
+        let state = locked(&self.0);
+        (!state.is_current()).then(|| state.since.elapsed())
+    }
+
+    /// Whether the consumer has a state from etcd, and not one from the cache or none.
+    pub(crate) fn has_snapshot(&self) -> bool {
+        locked(&self.0).has_snapshot
+    }
+
+    /// The consumer starts with a state from the cache, which is `age` old.
+    pub(crate) fn start_from_cache(&self, age: Duration) {
+        locked(&self.0).start_from_cache(age, SuspendAwareInstant::now());
+    }
+
+    /// The consumer has applied the last snapshot that it received. Has no effect if there is none to apply.
+    pub(crate) fn snapshot_applied(&self) {
+        locked(&self.0).snapshot_applied();
+    }
+
+    pub(super) fn snapshot_delivered(&self, requested_at: SuspendAwareInstant) {
+        locked(&self.0).snapshot = SnapshotState::Delivered(requested_at);
+    }
+
+    pub(super) fn snapshot_needed(&self) {
+        let mut state = locked(&self.0);
+        state.mark_stale(SuspendAwareInstant::now());
+        state.snapshot = SnapshotState::Needed;
+    }
+
+    /// The earliest time at which a change that arrives now may have happened.
+    pub(super) fn earliest_change(&self) -> SuspendAwareInstant {
+        locked(&self.0).earliest_change(SuspendAwareInstant::now())
+    }
+
+    /// As [`Staleness::snapshot_needed`], because changes since this time were discarded before the consumer took them.
+    pub(super) fn changes_discarded(&self, since: SuspendAwareInstant) {
+        self.snapshot_needed();
+        let mut state = locked(&self.0);
+        state.since = state.since.min(since);
+    }
+
+    pub(super) fn connected(&self) {
+        locked(&self.0).connected(SuspendAwareInstant::now);
+    }
+
+    /// Changes after `since` may be missing.
+    pub(super) fn disconnected(&self, since: SuspendAwareInstant) {
+        locked(&self.0).disconnected(since);
+    }
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum SnapshotState {
+    Needed,
+    /// The consumer has received one that was requested at this time, and is applying it.
+    Delivered(SuspendAwareInstant),
+    Applied,
+}
+
+/// The logic of [`Staleness`], with the current time as a parameter.
+#[derive(Debug)]
+struct State {
+    /// None while the watch is not connected.
+    connected_at: Option<SuspendAwareInstant>,
+    snapshot: SnapshotState,
+    has_snapshot: bool,
+    /// While the state is not current: since when.
+    since: SuspendAwareInstant,
+    /// How old a state from the cache was at that time.
+    initial_age: Duration,
+}
+
+impl State {
+    fn new(needs_snapshot: bool, now: SuspendAwareInstant) -> Self {
+        let snapshot = if needs_snapshot { SnapshotState::Needed } else { SnapshotState::Applied };
+        Self { connected_at: None, snapshot, has_snapshot: false, since: now, initial_age: Duration::ZERO }
+    }
+
+    fn is_current(&self) -> bool {
+        self.connected_at.is_some() && self.snapshot == SnapshotState::Applied
+    }
+
+    fn age(&self, now: SuspendAwareInstant) -> Duration {
+        if self.is_current() { Duration::ZERO } else { now.duration_since(self.since).saturating_add(self.initial_age) }
+    }
+
+    fn earliest_change(&self, now: SuspendAwareInstant) -> SuspendAwareInstant {
+        let has_caught_up = self.is_current() && self.connected_at.is_some_and(|at| now > at.plus(CATCH_UP_TIME));
+        if has_caught_up { now } else { self.since }
+    }
+
+    fn mark_stale(&mut self, since: SuspendAwareInstant) {
+        self.since = self.earliest_change(since);
+    }
+
+    fn connected(&mut self, now: impl FnOnce() -> SuspendAwareInstant) {
+        self.connected_at.get_or_insert_with(now);
+    }
+
+    fn disconnected(&mut self, since: SuspendAwareInstant) {
+        self.mark_stale(since);
+        self.connected_at = None;
+    }
+
+    fn start_from_cache(&mut self, age: Duration, now: SuspendAwareInstant) {
+        if !self.has_snapshot {
+            (self.since, self.initial_age) = (now, age);
+        }
+    }
+
+    fn snapshot_applied(&mut self) {
+        if let SnapshotState::Delivered(requested_at) = self.snapshot {
+            (self.snapshot, self.has_snapshot) = (SnapshotState::Applied, true);
+            (self.since, self.initial_age) = (requested_at, Duration::ZERO);
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests;

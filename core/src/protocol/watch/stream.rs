@@ -1,0 +1,192 @@
+//! One watch stream, which many watches share: the I/O around the [`Subscription`]s.
+//!
+//! The task always reads, however slow the consumers are. When the stream ends, all watches resume on a new one from
+//! their positions, and no event is lost. So the task also opens a new stream when the auth token has become stale, and
+//! when the lease keep-alives have moved to another endpoint.
+//!
+//! A silent stream gets a liveness check (`heartbeat.rs`). `silence.rs` has what follows if that gets no response.
+
+use std::collections::HashMap;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
+use std::time::Duration;
+
+use tokio::sync::mpsc;
+
+use self::heartbeat::Heartbeat;
+use self::requests::Request;
+pub(super) use self::watch_ids::FIRST_ID;
+use super::subscription::Subscription;
+use crate::base::error::{Error, ErrorKind};
+use crate::base::tasks::Tasks;
+use crate::base::time::{Deadline, SuspendAwareInstant, jittered};
+use crate::transport::Transport;
+use crate::transport::timing::doubled;
+
+mod heartbeat;
+mod requests;
+mod responses;
+mod restore_check;
+mod serving;
+mod silence;
+mod watch_ids;
+
+const LOG: &str = "gocore_etcd_core::watch::stream";
+
+/// The pause before a new stream. It doubles with each one that ended without a response.
+const MIN_PAUSE: Duration = Duration::from_millis(10);
+const MAX_PAUSE: Duration = Duration::from_millis(1280);
+
+#[derive(Debug)]
+pub(super) enum Command {
+    Add(Subscription),
+    Cancel(i64),
+}
+
+/// The handle of a stream's task.
+#[derive(Clone, Debug)]
+pub(super) struct Handle {
+    commands: mpsc::UnboundedSender<Command>,
+    /// The number of watches on the stream, plus the commands that the task has not read yet.
+    load: Arc<AtomicUsize>,
+}
+
+impl Handle {
+    pub(super) fn start(transport: Transport, tasks: &Tasks) -> Self {
+        let (sender, commands) = mpsc::unbounded_channel();
+        let load = Arc::new(AtomicUsize::new(0));
+        let watches = HashMap::new();
+        let task = Task {
+            transport,
+            commands,
+            load: load.clone(),
+            watches,
+            failures: 0,
+            is_down: false,
+            warned_of_unanswered_creations: false,
+            misplaced_streams: 0,
+            doubts_member: false,
+        };
+        tasks.spawn(task.run());
+        Self { commands: sender, load }
+    }
+
+    /// Whether its task has ended.
+    pub(super) fn has_ended(&self) -> bool {
+        self.commands.is_closed()
+    }
+
+    pub(super) fn watch_count(&self) -> usize {
+        self.load.load(Ordering::Relaxed)
+    }
+
+    pub(super) fn add(&self, watch: Subscription) {
+        self.load.fetch_add(1, Ordering::Relaxed);
+        // Fails only after the client was closed. Then this watch has no consumer.
+        self.commands.send(Command::Add(watch)).unwrap_or_default();
+    }
+
+    pub(super) fn commands(&self) -> mpsc::UnboundedSender<Command> {
+        self.commands.clone()
+    }
+}
+
+struct Task {
+    transport: Transport,
+    commands: mpsc::UnboundedReceiver<Command>,
+    load: Arc<AtomicUsize>,
+    watches: HashMap<i64, Subscription>,
+    /// The number of streams in a row that ended without a response.
+    failures: u32,
+    /// Whether the last stream has ended and no response has arrived since.
+    is_down: bool,
+    /// Whether a warning was logged that etcd does not answer the creation of watches. It is reset when a watch is
+    /// created.
+    warned_of_unanswered_creations: bool,
+    /// The number of streams in a row that did not reach the preferred endpoint, which the lease keep-alives use.
+    misplaced_streams: u32,
+    /// Whether the last check of a member was not answered. A load balancer may pass the next stream to the same one.
+    doubts_member: bool,
+}
+
+impl Task {
+    /// Runs until all handles are dropped, or until the client closes and stops its tasks.
+    async fn run(mut self) {
+        loop {
+            while self.watches.is_empty() {
+                match self.commands.recv().await {
+                    Some(command) => drop(self.apply(command)),
+                    None => return,
+                }
+            }
+            let token = self.transport.token_version();
+            let mut heartbeat = Heartbeat::new(SuspendAwareInstant::now());
+            let placement = self.transport.new_placement();
+            let error = match self.serve(&mut heartbeat, &placement).await {
+                Ok(()) => return,
+                Err(error) => error,
+            };
+            tracing::debug!(target: LOG, %error, watches = self.watches.len(), "watch stream ended");
+            self.is_down = true;
+            // A health probe of the endpoint may end a silent stream before the stream's heartbeat does.
+            if let Some(since) = heartbeat.silent_since(SuspendAwareInstant::now()) {
+                self.watches.values().for_each(|watch| watch.mark_unresponsive(since));
+            }
+            // Watches that were added while the stream was being opened are disconnected too.
+            while let Ok(command) = self.commands.try_recv() {
+                self.apply(command);
+            }
+            for watch in self.watches.values_mut() {
+                watch.set_connected(false);
+            }
+            if error.kind() == ErrorKind::Unauthenticated
+                && !placement.may_try_token_elsewhere()
+                && let Err(error) = self.transport.refresh_token(token, Deadline::NEVER).await
+            {
+                match error.kind() {
+                    ErrorKind::Unauthenticated => self.end_all_watches(&error),
+                    _ => tracing::debug!(target: LOG, %error, "token refresh for watches failed"),
+                }
+            }
+            let pause = doubled(MIN_PAUSE, self.failures, MAX_PAUSE);
+            self.failures = self.failures.saturating_add(1);
+            tokio::time::sleep(jittered(pause)).await;
+        }
+    }
+
+    /// Ends all subscriptions, because the server refuses the user and another stream would not help. Each consumer
+    /// gets the error from the read with which it recovers.
+    fn end_all_watches(&mut self, why: &Error) {
+        tracing::warn!(
+            target: LOG, error = %why, watches = self.watches.len(), "the server refuses the user of these watches"
+        );
+        for (_, watch) in self.watches.drain() {
+            watch.fail();
+        }
+        self.load.store(self.commands.len(), Ordering::Relaxed);
+    }
+
+    fn apply(&mut self, command: Command) -> Option<Request> {
+        let request = match command {
+            Command::Add(watch) => {
+                let id = watch.id();
+                self.watches.insert(id, watch);
+                Some(Request::Create(id))
+            }
+            Command::Cancel(id) => self.watches.remove(&id).map(|_| Request::Cancel(id)),
+        };
+        self.load.store(self.watches.len() + self.commands.len(), Ordering::Relaxed);
+        request
+    }
+}
+
+fn unavailable(why: &'static str) -> Error {
+    Error::new(ErrorKind::Unavailable, "watch").with_detail(why)
+}
+
+impl Drop for Task {
+    fn drop(&mut self) {
+        // When the client closes, this has no effect. After a panic, the consumers start again on another stream.
+        self.watches.values().for_each(Subscription::fail_without_read);
+    }
+}

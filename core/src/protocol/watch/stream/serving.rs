@@ -1,0 +1,248 @@
+//! Serves one open stream until it ends: its requests, its responses and its timers.
+//!
+//! A creation waits for as long as the stream is busy, because its answer queues behind the events. If the stream is
+//! silent instead, it is replaced: a load balancer may have passed it to a frozen member. Only etcd's gRPC proxy drops
+//! an answer, if etcd refuses the token that the proxy uses. Then the watch is given up and tries again.
+
+use std::collections::HashMap;
+use std::pin::pin;
+
+use tokio::sync::mpsc::Sender;
+use tokio::sync::mpsc::error::SendError;
+
+use super::heartbeat::{Action, CheckKind, Heartbeat, Server};
+use super::requests::{Request, Requests};
+use super::restore_check::RestoreCheck;
+use super::watch_ids::WatchIds;
+use super::{Task, silence, unavailable};
+use crate::base::error::Result;
+use crate::base::time::{Deadline, SuspendAwareInstant, sleep_until};
+use crate::protocol::watch::subscription::Subscription;
+use crate::transport::timing::STREAM_TIMEOUT;
+use crate::transport::wire::{WatchRequest, WatchResponse};
+use crate::transport::{StreamPlacement, WatchResponses, WatchStream};
+
+/// What ends with the stream.
+struct OpenStream<'a> {
+    placement: &'a StreamPlacement,
+    sender: Sender<WatchRequest>,
+    responses: WatchResponses,
+    requests: Requests,
+    ids: WatchIds,
+    progress_answers: u64,
+}
+
+impl Task {
+    /// Serves one stream. Returns Ok only when all handles were dropped.
+    pub(super) async fn serve(&mut self, heartbeat: &mut Heartbeat, placement: &StreamPlacement) -> Result<()> {
+        let Some(mut stream) = self.start(placement).await? else { return Ok(()) };
+        let transport = self.transport.clone();
+        let mut member_checked_at = SuspendAwareInstant::now();
+        let mut member_check = pin!(silence::check_member(&transport, placement, self.doubts_member));
+        let mut stalled = pin!(placement.wait_until_endpoint_stalls());
+        self.misplaced_streams =
+            if placement.is_at_preferred_endpoint() { 0 } else { self.misplaced_streams.saturating_add(1) };
+        let mut should_move = pin!(placement.wait_until_should_move(self.misplaced_streams));
+        *heartbeat = Heartbeat::new(SuspendAwareInstant::now());
+        let mut tick = pin!(sleep_until(heartbeat.due()));
+        let restore_check = RestoreCheck::default();
+        let mut is_restored =
+            pin!(restore_check.is_restored(self.watches.values().next().map(Subscription::first_key)));
+
+        loop {
+            let OpenStream { sender, responses, requests, ids, .. } = &mut stream;
+            if !requests.creations.is_empty() && placement.has_outdated_jwt() {
+                return Err(unavailable("a new watch needs a stream with a new token"));
+            }
+            let (overdue, next_restart) = (self.next_creation_deadline(requests), requests.next_restart());
+            tokio::select! {
+                biased;
+                response = responses.message() => {
+                    let response = response?.ok_or_else(|| unavailable("the server ended the stream"))?;
+                    self.receive(response, &mut stream, heartbeat, &restore_check)?;
+                }
+                command = self.commands.recv() => match command {
+                    Some(command) => self.apply(command).into_iter().for_each(|request| requests.push(request)),
+                    None => return Ok(()),
+                },
+                () = &mut should_move => {
+                    return Err(unavailable("the lease renewals have moved to another member; the watches follow"));
+                }
+                was_restored = &mut is_restored, if ids.server_assigns_ids() => {
+                    if was_restored {
+                        return Err(unavailable("the store behind etcd's gRPC proxy was restored"));
+                    }
+                    let watch = self.watches.values().find(|watch| watch.has_server_watch());
+                    is_restored.set(restore_check.is_restored(watch.map(Subscription::first_key)));
+                }
+                () = next_restart.wait_until_passed() => {
+                    requests.take_restart().and_then(|id| self.watches.remove(&id)).iter().for_each(Subscription::fail);
+                }
+                () = overdue.wait_until_passed() => self.handle_overdue_creation(&mut stream, heartbeat).await?,
+                overdue = &mut member_check, if !self.watches.is_empty() => {
+                    if let Some(answered) = overdue {
+                        self.wait_for_late_member(answered, member_checked_at, placement, requests).await?;
+                    }
+                    (member_checked_at, self.doubts_member) = (SuspendAwareInstant::now(), false);
+                    if ids.server_assigns_ids() {
+                        heartbeat.record_activity(member_checked_at);
+                    }
+                    member_check.set(silence::check_member(&transport, placement, false));
+                }
+                () = &mut stalled => {
+                    heartbeat.record_stall(SuspendAwareInstant::now());
+                    tick.set(sleep_until(heartbeat.due()));
+                    stalled.set(placement.wait_until_endpoint_stalls());
+                }
+                () = &mut tick => {
+                    self.tick(&mut stream, heartbeat).await?;
+                    tick.set(sleep_until(heartbeat.due()));
+                }
+                // If another branch finishes first, nothing was sent: tokio's `send` is cancel safe.
+                sent = send_next(&self.watches, sender, requests, ids) => {
+                    sent.map_err(|_| unavailable("the stream has ended"))?;
+                    self.record_sent(requests, ids, heartbeat);
+                }
+            }
+        }
+    }
+
+    /// Opens a stream for all watches. None if there is no watch.
+    async fn start<'a>(&mut self, placement: &'a StreamPlacement) -> Result<Option<OpenStream<'a>>> {
+        let mut requests = Requests::default();
+        self.watches.keys().for_each(|id| requests.push(Request::Create(*id)));
+        self.watches.values_mut().for_each(Subscription::reset_for_new_stream);
+        let Some(first) = requests.creations.pop_front().and_then(|id| self.watches.get_mut(&id)) else {
+            return Ok(None);
+        };
+        let mut ids = WatchIds::default();
+        ids.sent(first.id());
+        first.request_sent(false, 0);
+        let first = first.request(false);
+        let WatchStream { requests: sender, responses } =
+            Box::pin(self.open(first, placement, &mut requests, &mut ids)).await?;
+        if self.is_down {
+            // The outage also counts for watches that were added since the last attempt failed.
+            while let Ok(command) = self.commands.try_recv() {
+                self.apply(command).into_iter().for_each(|request| requests.push(request));
+            }
+            self.watches.values().for_each(Subscription::record_outage);
+        }
+        Ok(Some(OpenStream { placement, sender, responses, requests, ids, progress_answers: 0 }))
+    }
+
+    fn receive(
+        &mut self,
+        response: WatchResponse,
+        stream: &mut OpenStream<'_>,
+        heartbeat: &mut Heartbeat,
+        restore_check: &RestoreCheck,
+    ) -> Result<()> {
+        let OpenStream { placement, requests, ids, progress_answers, .. } = stream;
+        let (now, revision) =
+            (SuspendAwareInstant::now(), response.header.as_ref().map_or(0, |header| header.revision));
+        self.transport.monitor().last_answer_times().stream_answered(now);
+        if heartbeat.record_response(revision, response.created && response.canceled, now) {
+            return Ok(());
+        }
+        restore_check.record(&response);
+        if response.is_stream_progress() {
+            *progress_answers += 1;
+            self.handle_stream_progress(&response.into(), *progress_answers, requests);
+            return Ok(());
+        }
+        self.handle_response(response, requests, ids, placement.token())?;
+        if ids.server_assigns_ids() {
+            placement.mark_grpc_proxy_detected();
+        }
+        Ok(())
+    }
+
+    async fn handle_overdue_creation(&mut self, stream: &mut OpenStream<'_>, heartbeat: &mut Heartbeat) -> Result<()> {
+        let OpenStream { placement, responses, requests, ids, .. } = stream;
+        if responses.is_receiving() {
+            heartbeat.record_activity(SuspendAwareInstant::now());
+        }
+        let until_silent =
+            (STREAM_TIMEOUT + self.transport.slowness()).saturating_sub(heartbeat.last_activity().elapsed());
+        let may_be_dropped = ids.server_assigns_ids() && self.transport.needs_token();
+        if until_silent.is_zero() || may_be_dropped {
+            if !Box::pin(self.give_up_dropped_creations(requests, ids)).await {
+                self.wait_for_late_response(responses, heartbeat.last_activity(), placement, requests).await?;
+            }
+        } else {
+            requests.not_before = Some(Deadline::after(until_silent));
+        }
+        Ok(())
+    }
+
+    async fn tick(&mut self, stream: &mut OpenStream<'_>, heartbeat: &mut Heartbeat) -> Result<()> {
+        let OpenStream { placement, sender, responses, requests, ids, .. } = stream;
+        let now = SuspendAwareInstant::now();
+        if self.watches.is_empty() || responses.is_receiving() {
+            heartbeat.record_activity(now);
+        }
+        match heartbeat.tick(self.server_state(ids), now) {
+            Action::Wait | Action::Check(CheckKind::PendingCreation) => {}
+            // If the queue is full, the connection takes nothing, and no response will come.
+            Action::RequestProgress | Action::Check(CheckKind::Progress) => {
+                sender.try_send(WatchRequest::progress()).unwrap_or_default();
+            }
+            Action::Check(CheckKind::EmptyWatch) => sender.try_send(WatchRequest::empty_watch()).unwrap_or_default(),
+            Action::Unanswered => {
+                let silent_since = heartbeat.last_activity();
+                self.wait_for_late_response(responses, silent_since, placement, requests).await?;
+                heartbeat.record_activity(SuspendAwareInstant::now());
+            }
+        }
+        Ok(())
+    }
+
+    fn record_sent(&mut self, requests: &mut Requests, ids: &mut WatchIds, heartbeat: &Heartbeat) {
+        if requests.cancellations.pop_front().is_none()
+            && let Some(id) = requests.creations.pop_front()
+            && let Some(watch) = self.watches.get_mut(&id)
+        {
+            watch.request_sent(ids.server_assigns_ids(), heartbeat.progress_requests());
+            ids.sent(id);
+        }
+    }
+
+    pub(super) fn next_creation_deadline(&self, requests: &mut Requests) -> Deadline {
+        requests.next_creation_deadline(|id| self.watches.get(&id).map(Subscription::is_answered))
+    }
+
+    fn server_state(&self, ids: &WatchIds) -> Server {
+        let created = self.watches.values().filter(|watch| ids.is_created(watch.id()));
+        Server {
+            is_known_not_grpc_proxy: ids.server_uses_our_ids(),
+            has_reliable_progress: self.transport.server_features().has_reliable_progress,
+            highest_start_revision: created.map(Subscription::start_revision).max(),
+            is_creating_watch: ids.is_creating(),
+            slowness: self.transport.slowness(),
+        }
+    }
+}
+
+/// Sends the first request that may be sent, and leaves it in its queue.
+async fn send_next(
+    watches: &HashMap<i64, Subscription>,
+    sender: &Sender<WatchRequest>,
+    requests: &Requests,
+    ids: &WatchIds,
+) -> Result<(), SendError<WatchRequest>> {
+    if let Some(id) = requests.cancellations.front() {
+        return match ids.server_id(*id) {
+            Some(id) => sender.send(WatchRequest::cancel(id)).await,
+            // It is not created yet, and will be cancelled as soon as it is.
+            None => Ok(()),
+        };
+    }
+    match requests.creations.front().filter(|_| ids.may_create()) {
+        Some(id) => match watches.get(id) {
+            Some(watch) => sender.send(watch.request(ids.server_assigns_ids())).await,
+            None => Ok(()),
+        },
+        None => std::future::pending().await,
+    }
+}
