@@ -1,4 +1,4 @@
-//! Finds modules that use each other in a cycle.
+//! Finds modules that use each other in a cycle, or against the order of the core's layers.
 //!
 //! The modules of one folder must have an order in which each uses only earlier ones. A module may also use what the
 //! module around it defines, as a file with methods of that module's type does.
@@ -10,11 +10,26 @@ use std::collections::{BTreeMap, HashMap};
 use std::fs;
 use std::path::Path;
 
-use anyhow::{Context, Result, bail};
+use anyhow::{Context, Result, bail, ensure};
 use gocore_etcd_release::paths::workspace;
 
 /// The folders of the crates that are checked.
 const CRATES: &[&str] = &["core", "cli", "ffi"];
+
+/// The modules of two folders of the core, from the lowest layer to the highest. Each may use only lower layers, so
+/// those of one layer, such as the capabilities, do not use each other.
+const LAYERS: &[(&str, &str)] = &[
+    (
+        "",
+        "base < transport < protocol < coordination < client < cluster kv lease \
+          < config discovery election lock registry < bridge fuzz lock_like",
+    ),
+    (
+        "transport",
+        "https timing wire < http2 < error_class server_features token < identity < endpoints < routing < handle \
+          < unary < streams < upkeep < connect",
+    ),
+];
 
 /// The names from the crate's root to a module or an item.
 type ItemPath<'a> = Vec<&'a str>;
@@ -36,6 +51,8 @@ fn check_crate(name: &str) -> Result<()> {
     let mut files = BTreeMap::new();
     let sources = workspace().join(name).join("src");
     read(&sources, &sources, &mut files).with_context(|| sources.display().to_string())?;
+    let against_order = if name == "core" { uses_against(LAYERS, &files) } else { Vec::new() };
+    ensure!(against_order.is_empty(), "not in the order of LAYERS in {}:\n{}", file!(), against_order.join("\n"));
     match cycle(&files) {
         Some(lines) => bail!("modules in {name}/src use each other in a cycle:\n{}", lines.join("\n")),
         None => Ok(()),
@@ -56,6 +73,21 @@ fn read(root: &Path, folder: &Path, files: &mut BTreeMap<String, String>) -> std
         }
     }
     Ok(())
+}
+
+/// The lines that use a module which is in no lower layer, or with which a module without a layer is involved.
+fn uses_against(layers: &[(&str, &str)], files: &BTreeMap<String, String>) -> Vec<String> {
+    let mut lines = Vec::new();
+    for (user, used) in uses(files) {
+        let folder = user[..user.len() - 1].join("::");
+        let Some((_, order)) = layers.iter().find(|(name, _)| *name == folder) else { continue };
+        let layer = |module: &[&str]| {
+            order.split('<').position(|layer| layer.split_whitespace().any(|name| module.last() == Some(&name)))
+        };
+        let is_lower = |used: &[&str]| layer(used).zip(layer(&user)).is_some_and(|(used, user)| used < user);
+        lines.extend(used.into_iter().filter(|(used, _)| !is_lower(used)).map(|(_, line)| line));
+    }
+    lines
 }
 
 /// The lines that make a cycle, if there is one.

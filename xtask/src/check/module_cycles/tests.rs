@@ -1,6 +1,6 @@
 use std::collections::BTreeMap;
 
-use super::{check, cycle};
+use super::{check, cycle, uses_against};
 
 fn cycle_in(files: &[(&str, &str)]) -> Option<Vec<String>> {
     let files: BTreeMap<_, _> = files.iter().map(|(name, text)| (name.to_string(), text.to_string())).collect();
@@ -41,6 +41,16 @@ fn a_module_may_use_what_the_one_around_it_defines() {
 fn main_rs_is_the_root_of_a_program() {
     let files = [("main.rs", "mod a;\nmod b;\nuse b::B;"), ("a.rs", "use crate::B;"), ("b.rs", "use crate::a::A;")];
     assert_eq!(cycle_in(&files).unwrap(), ["  a.rs:1 uses b", "  b.rs:1 uses a"]);
+}
+
+#[test]
+fn a_module_may_use_only_lower_layers() {
+    let files =
+        [("a.rs", ""), ("b/inner.rs", "use crate::a::A;")].map(|(name, text)| (name.into(), text.into())).into();
+    assert!(uses_against(&[("", "a < b")], &files).is_empty());
+    for order in ["b < a", "a b", "a", "b"] {
+        assert_eq!(uses_against(&[("", order)], &files), ["  b/inner.rs:1 uses a"], "{order}");
+    }
 }
 
 #[test]
