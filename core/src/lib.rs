@@ -57,8 +57,8 @@
 // The simulation tests replace the socket.
 #![cfg_attr(simulation, allow(dead_code, unused_imports))]
 
-// The bridge (shared by the C and Python bindings) needs libc for foreign threads, forks and signals.
 mod base;
+// The bridge (shared by the C and Python bindings) needs libc for foreign threads, forks and signals.
 #[cfg(feature = "bridge")]
 #[doc(hidden)]
 #[allow(unsafe_code)]

@@ -1,8 +1,6 @@
 //! Requests that reach a member without a leader. The times are checked in simulated time
 //! (`tests/simulation/src/scenarios/failover.rs`).
 
-use std::time::Duration;
-
 use gocore_etcd_core::Range;
 use gocore_etcd_tests::{Cluster, ClusterOptions, eventually};
 
