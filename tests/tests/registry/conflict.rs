@@ -67,3 +67,15 @@ async fn an_exclusive_registration_succeeds_right_after_the_client_has_dropped_i
     assert_eq!(error.kind(), ErrorKind::AlreadyExists, "{error}");
     assert_eq!(stored_value_and_lease(&etcd).await.map(|(_, lease)| lease), Some(kept.lease_id()));
 }
+
+#[tokio::test]
+async fn an_instance_that_is_registered_again_after_a_conflict_is_no_longer_missing() {
+    let server = Server::plain().await;
+    let client = client_of(&server).await;
+    let older = client.register(billing_descriptor("old:1"), LONG_TTL).await.expect("register");
+    register_elsewhere(&server.client().await, "other:2").await;
+    until_state(&older, RegistrationState::Conflict).await;
+    assert!(client.metrics().contains("missing{kind=\"instance\"} 1"));
+    let _again = client.register(billing_descriptor("old:1"), LONG_TTL).await.expect("register");
+    assert!(client.metrics().contains("missing{kind=\"instance\"} 0"));
+}

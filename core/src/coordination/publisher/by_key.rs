@@ -28,6 +28,10 @@ pub(super) enum Writer {
 
 impl PublishersByKey {
     pub(super) fn add(&self, publisher: &Arc<PublisherState>) {
+        for earlier in self.of_key(&publisher.key) {
+            let mut status = earlier.status();
+            status.is_replaced_by_owner |= status.is_final();
+        }
         locked(&self.0).entry(publisher.key.to_vec()).or_insert_with(|| Vec::with_capacity(1)).push(publisher.clone());
     }
 

@@ -39,7 +39,7 @@ pub(super) struct Status {
     awaited_generation: u64,
     /// Whether the owner has ended the registration.
     pub(super) is_ended_by_owner: bool,
-    /// Whether a later publisher of the same client has taken the key.
+    /// Whether a later publisher of the same client has taken the key, or tries again after a conflict.
     pub(super) is_replaced_by_owner: bool,
     /// Whether the key stays after the end, until its lease expires.
     pub(super) is_left_to_expire: bool,
