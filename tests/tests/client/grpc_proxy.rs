@@ -209,3 +209,18 @@ async fn the_status_is_that_of_the_member_behind_the_proxy() {
     let found: Vec<_> = all.iter().map(|it| (it.error.as_deref(), it.version.clone(), it.is_leader)).collect();
     assert_eq!(found, [(None, server.etcd().version.to_string(), true)]);
 }
+
+#[tokio::test]
+async fn rounds_of_renewals_through_the_proxy_keep_their_connection() {
+    let server = Server::plain().await;
+    let proxy = GrpcProxy::start(&server).await;
+    let client = client([proxy.endpoint()]).await;
+    let _view = client.kv().view("/shows-the-proxy").expect("view");
+    let log = Log::capture("gocore_etcd_core=debug");
+    let _instance =
+        client.register(Descriptor::new("api", "1", "a:1"), Duration::from_secs(3)).await.expect("register");
+    let has_renewed = async || (server.metrics().await.messages_received_on("LeaseKeepAlive") >= 4).then_some(());
+    eventually(3 * WAIT_TIMEOUT, "several rounds", has_renewed).await;
+    // The next stream after a failed one gets a new connection.
+    assert_eq!(log.lines(&["failed at its end"]), [""; 0]);
+}

@@ -21,6 +21,8 @@ pub(in crate::transport) struct Attempt {
     avoid: Vec<EndpointId>,
     /// Whether to prefer the endpoint that serves the watches.
     at_stream_endpoint: bool,
+    /// Whether it is a renewal for which a caller waits as for a request.
+    pub(super) is_single_renewal: bool,
     target: Mutex<Option<AttemptTarget>>,
     /// Whether its silence was reported, and no response has come since.
     is_silent: AtomicBool,
@@ -51,6 +53,10 @@ impl Attempt {
         at_stream_endpoint: bool,
     ) -> Arc<Self> {
         Arc::new(Self { unsent: UnsentMessage::new(message), avoid, at_stream_endpoint, ..Self::default() })
+    }
+
+    pub(in crate::transport) fn of_single_renewal() -> Arc<Self> {
+        Arc::new(Self { is_single_renewal: true, ..Self::default() })
     }
 
     pub(in crate::transport) fn avoid(&self) -> &[EndpointId] {

@@ -171,7 +171,7 @@ impl<'a> RoutedRequest<'a> {
             }
             let (replacements, connections) = (endpoint.connection_replacements(), endpoint.connections());
             let token = self.router.shared.tokens.current();
-            let connection = connections.connection(self.class);
+            let connection = self.connection(&connections);
             self.attempt.set_target(AttemptTarget {
                 connection: connection.clone(),
                 endpoint: Arc::clone(&endpoint),
@@ -210,6 +210,16 @@ impl<'a> RoutedRequest<'a> {
         }
     }
 
+    /// The connection of its class. A single renewal does not wait for that to open if the one for requests is free.
+    fn connection(&self, connections: &ConnectionSet) -> Connection {
+        let own = connections.connection(self.class);
+        if !self.attempt.is_single_renewal || own.is_open() {
+            return own;
+        }
+        let unary = connections.connection(TrafficClass::Unary);
+        if unary.is_open() && !unary.load_explains_delay(SILENCE_TIMEOUT) { unary } else { own }
+    }
+
     /// The head of the request: method, path and headers.
     fn head(&self, token: Option<&HeaderValue>) -> Request<()> {
         let mut head = Request::from_parts(self.head.clone(), ());
@@ -232,12 +242,13 @@ impl<'a> RoutedRequest<'a> {
         if self.class.is_stream() && !self.router.shared.cluster.has_chosen_cluster_id() {
             // Otherwise there would be no cluster id to compare with that in the stream's first response.
             let unary = connections.connection(TrafficClass::Unary);
-            Box::pin(async { wait_guarded(pin!(unary.establish()), TrafficClass::Unary, connections, endpoint).await })
-                .await?;
+            Box::pin(async { wait_guarded(pin!(unary.establish()), true, connections, endpoint).await }).await?;
         }
         let sent = pin!(connection.send(self.head(token), &self.attempt.unsent));
+        // etcd sends the headers of a keep-alive stream with its first response, and the first renewal may not be due yet.
+        let is_response_due = self.class != TrafficClass::KeepAlive || self.attempt.is_single_renewal;
         let outcome = match self.is_guarded {
-            true => wait_guarded(sent, self.class, connections, endpoint).await,
+            true => wait_guarded(sent, is_response_due, connections, endpoint).await,
             false => sent.await,
         };
         probe_on_drop.disarm();
@@ -266,12 +277,10 @@ fn report_error(status: &Status, endpoint: &Endpoint, class: TrafficClass) {
 /// Triggers a probe when there is no response for a while. Fails when the endpoint is abandoned.
 async fn wait_guarded<T>(
     mut sent: Pin<&mut impl Future<Output = Result<T, BoxError>>>,
-    class: TrafficClass,
+    is_response_due: bool,
     connections: &ConnectionSet,
     endpoint: &Endpoint,
 ) -> Result<T, BoxError> {
-    // etcd sends the headers of a keep-alive stream with its first response, and the first renewal may not be due yet.
-    let is_response_due = class != TrafficClass::KeepAlive;
     tokio::select! {
         biased;
         outcome = &mut sent => return outcome,

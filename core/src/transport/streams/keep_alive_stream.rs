@@ -81,7 +81,7 @@ pub(crate) struct KeepAlive {
 
 impl Transport {
     /// Opens a keep-alive stream at the endpoint that is preferred for streams. Returns once a connection has accepted
-    /// it.
+    /// it. It is meant for a single renewal, and may use the connection for requests.
     ///
     /// # Errors
     /// `Unavailable` if no endpoint can be reached, `DeadlineExceeded` if no connection was established in time.
@@ -91,7 +91,7 @@ impl Transport {
     pub(crate) async fn keep_alive(&self, deadline: Deadline) -> Result<KeepAlive> {
         self.log_in(OP, deadline).await?;
         let (accepted_tx, mut accepted_rx) = oneshot::channel();
-        let mut stream = self.new_keep_alive(Some(accepted_tx));
+        let mut stream = self.new_keep_alive(Attempt::of_single_renewal(), Some(accepted_tx));
         let accepted = async {
             tokio::select! {
                 biased;
@@ -113,17 +113,16 @@ impl Transport {
     /// Safe.
     pub(crate) async fn start_keep_alive(&self) -> Result<KeepAlive> {
         self.log_in(OP, Deadline::NEVER).await?;
-        let mut stream = self.new_keep_alive(None);
+        let mut stream = self.new_keep_alive(Arc::default(), None);
         // The first poll picks the endpoint.
         stream.open().now_or_never().transpose()?;
         Ok(stream)
     }
 
-    fn new_keep_alive(&self, accepted_tx: Option<oneshot::Sender<()>>) -> KeepAlive {
+    fn new_keep_alive(&self, attempt: Arc<Attempt>, accepted_tx: Option<oneshot::Sender<()>>) -> KeepAlive {
         let (requests, ids) = mpsc::channel(MAX_QUEUED_REQUESTS);
         let end = CancellationToken::new();
         let body = LeaseIds { ids, accepted_tx, end: Box::pin(end.clone().cancelled_owned()) };
-        let attempt = Arc::<Attempt>::default();
         let router = self.router();
         let opening = Box::pin(open(Arc::clone(&router), Arc::clone(&attempt), body));
         router.picker.affinity.keep_alive_opened();
@@ -217,7 +216,12 @@ impl Drop for KeepAlive {
     fn drop(&mut self) {
         self.router.picker.affinity.keep_alive_closed(self.endpoint());
         let is_healthy = self.attempt.target().is_some_and(|target| target.endpoint.state() == HealthState::Healthy);
-        if !is_healthy || self.attempt.is_silent() || self.attempt.unsent.is_pending() {
+        // The gRPC proxy answers any end with an error.
+        if !is_healthy
+            || self.grpc_proxy().is_detected()
+            || self.attempt.is_silent()
+            || self.attempt.unsent.is_pending()
+        {
             return;
         }
         // etcd counts a cancelled stream as a failed request, but not one whose requests have ended. On a link of any

@@ -10,6 +10,7 @@
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use bytes::{Bytes, BytesMut};
+use futures_util::future::join_all;
 use prost::Message;
 use tokio::time::sleep;
 use tonic::Status;
@@ -209,8 +210,14 @@ impl Transport {
     /// Returns when a response has shown a leader of a later term. Never without a term.
     async fn wait_for_leader_after(&self, term: Option<u64>) {
         let Some(term) = term else { return std::future::pending().await };
-        // Never fails: `self` owns the sender.
-        drop(Box::pin(self.0.router.shared.term.subscribe().wait_for(|current| *current > term)).await);
+        let (mut terms, endpoints) = (self.0.router.shared.term.subscribe(), self.endpoints());
+        // A client that closes has no tasks for checks.
+        let asking = join_all(endpoints.iter().map(|endpoint| endpoint.ask_for_term()));
+        tokio::select! {
+            // Never fails: `self` owns the sender.
+            _ = Box::pin(terms.wait_for(|current| *current > term)) => {}
+            _ = asking, if self.0.tasks.is_closing() && !endpoints.is_empty() => {}
+        }
     }
 
     /// Waits while writes are held back. A client that closes has no probes to wait for.

@@ -192,8 +192,8 @@ pub const ALL: &[Mutation] = &[
         name: "idle-connection-trusted",
         scenario: "links",
         file: "transport/http2/liveness.rs",
-        old: ".saturating_sub(silence)",
-        new: ".saturating_sub(if MUTATED { Duration::ZERO } else { silence })",
+        old: "SuspendAwareInstant::from_nanos(",
+        new: "if MUTATED { return SuspendAwareInstant::now(); } SuspendAwareInstant::from_nanos(",
     },
     Mutation {
         name: "instance-not-registered-again",
@@ -335,8 +335,15 @@ pub const ALL: &[Mutation] = &[
         new: "*current > term && !MUTATED",
     },
     Mutation {
+        name: "new-leader-ignored-at-close",
+        scenario: "failover",
+        file: "transport/unary/retry.rs",
+        old: "asking, if ",
+        new: "asking, if !MUTATED && ",
+    },
+    Mutation {
         name: "new-token-not-used",
-        scenario: "healthy",
+        scenario: "restore",
         file: "transport/token.rs",
         old: "header(op, token)?",
         new: "self.header().filter(|_| MUTATED).cloned().unwrap_or(header(op, token)?)",

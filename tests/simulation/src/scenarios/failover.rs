@@ -2,12 +2,13 @@
 
 use std::time::Duration;
 
-use gocore_etcd_core::{Client, Range};
+use gocore_etcd_core::{Client, Range, Result};
 use tokio::time::{sleep, timeout};
 
 use crate::random;
 use crate::world::{World, report_violation};
 
+const TTL: Duration = Duration::from_secs(30);
 /// Well below etcd's timeout of 7 s.
 const MAX_DELAY: Duration = Duration::from_secs(3);
 /// How soon a watch continues at another member: `docs/monitoring.md`.
@@ -16,23 +17,29 @@ const MAX_WATCH_DELAY: Duration = Duration::from_secs(6);
 pub(super) async fn run(world: World) {
     let client = world.client("client").await;
     sleep(random::millis(100..60_000)).await;
-    match random::number(0..3) {
-        0 => grant_that_the_old_leader_never_answers(&world, &client).await,
-        1 => view_at_a_frozen_member(&world, &client).await,
+    match random::number(0..5) {
+        0 => while_the_leader_changes(&world, "a grant", client.lease(TTL)).await,
+        1 => {
+            let _lock = client.lock("job", TTL).await.expect("etcd is healthy");
+            while_the_leader_changes(&world, "closing", client.close()).await;
+        }
+        2 => view_at_a_frozen_member(&world, &client).await,
+        3 => single_renewal_at_a_frozen_member(&world, &client).await,
         _ => puts_at_a_member_without_a_leader(&world, &client).await,
     }
 }
 
-async fn grant_that_the_old_leader_never_answers(world: &World, client: &Client) {
+/// The old leader never answers the write of `call`.
+async fn while_the_leader_changes<T>(world: &World, name: &str, call: impl Future<Output = Result<T>>) {
     let write = Duration::from_millis(200);
     world.cluster.slow_writes(write, write);
     let change = async {
         sleep(write / 2).await;
         world.cluster.move_leader();
     };
-    let (granted, ()) = tokio::join!(timeout(MAX_DELAY, client.lease(Duration::from_secs(30))), change);
-    if !matches!(granted, Ok(Ok(_))) {
-        report_violation(format!("a grant has not reached the new leader: {granted:?}"));
+    let (result, ()) = tokio::join!(timeout(MAX_DELAY, async { call.await.map(drop) }), change);
+    if !matches!(result, Ok(Ok(()))) {
+        report_violation(format!("{name} has not reached the new leader: {result:?}"));
     }
 }
 
@@ -57,5 +64,15 @@ async fn view_at_a_frozen_member(world: &World, client: &Client) {
     world.cluster.put_or_delete_key("flags/", 1, /* deletes */ false);
     if timeout(MAX_WATCH_DELAY, view.wait_synced(2)).await.is_err() {
         report_violation(format!("a view is still at a member that has been frozen for {MAX_WATCH_DELAY:?}"));
+    }
+}
+
+async fn single_renewal_at_a_frozen_member(world: &World, client: &Client) {
+    let leases = client.leases();
+    let id = leases.grant(TTL).await.expect("etcd is healthy");
+    leases.renew(id).await.expect("etcd is healthy");
+    world.cluster.freeze(super::links::member_of_streams(client), Duration::from_secs(60));
+    if let Err(error) = leases.renew(id).await {
+        report_violation(format!("a renewal has stayed at a frozen member: {error}"));
     }
 }

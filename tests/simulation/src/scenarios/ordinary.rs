@@ -32,6 +32,7 @@ pub(super) async fn run(world: World) {
     let register = client.register(Descriptor::new("api", "1", "10.0.0.5:80"), Duration::ZERO);
     let instance = if registers { Some(in_round_trips(2, "register", register).await) } else { None };
     let _lease = if has_lease { Some(in_round_trips(1, "a grant", client.lease(PAUSE)).await) } else { None };
+    let by_id = in_round_trips(1, "a grant", client.leases().grant(HOUR)).await;
     let _view = watches.then(|| client.service_view("other").expect("the client is open"));
     sleep(PAUSE).await;
 
@@ -46,6 +47,7 @@ pub(super) async fn run(world: World) {
             report_violation(format!("{open} connections are open, and {opened} were opened instead of {max_opened}"));
         }
         in_round_trips(1, "a get", client.kv().get(format!("{SERVICES}k"))).await;
+        in_round_trips(1, "a single renewal", client.leases().renew(by_id)).await;
         if locks {
             let lock = in_round_trips(3, "a lock", client.lock("job", Duration::ZERO)).await;
             sleep(PAUSE).await;

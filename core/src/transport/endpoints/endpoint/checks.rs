@@ -44,6 +44,8 @@ pub(in crate::transport) enum CheckReason {
 pub(super) struct Checks {
     requested: Mutex<Option<CheckReason>>,
     wake: Notify,
+    /// Held by the request that asks for the term while the client closes.
+    asking_for_term: tokio::sync::Mutex<()>,
     refused_token: Mutex<Option<TokenVersion>>,
     /// The member that has answered last, and whether another one has ever answered.
     member: AtomicU64,
@@ -70,6 +72,15 @@ impl Endpoint {
         if ![0, member_id].contains(&self.checks.member.swap(member_id, Ordering::Relaxed)) {
             self.checks.has_several_members.store(true, Ordering::Relaxed);
         }
+    }
+
+    /// Sends a check in the caller's task, unless another caller has. Never returns.
+    pub(in crate::transport) async fn ask_for_term(&self) {
+        let asking = self.checks.asking_for_term.try_lock();
+        if asking.is_ok() {
+            self.round_trip(&self.unary()).await;
+        }
+        std::future::pending().await
     }
 
     /// Never returns.
