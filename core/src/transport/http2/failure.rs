@@ -109,7 +109,8 @@ pub(in crate::transport) fn hint(cause: &str, tls: bool) -> &'static str {
         // its alert may get lost.
         " (right after the TLS handshake: does it want another client certificate?)"
     } else {
-        " (does it expect https?)"
+        // The peer port may close the connection before its response has been read.
+        " (does it expect https, or is this etcd's peer port?)"
     }
 }
 
