@@ -11,6 +11,8 @@ use crate::world::{World, report_violation};
 use crate::{log, random, trace};
 
 const NAME: &str = "billing";
+/// A new instance grants a lease, writes its key and watches it.
+const FIRST_REQUESTS: u64 = 3;
 /// How many requests an instance may need to register again: to grant a lease, to write its key, and to watch it,
 /// perhaps after a snapshot.
 const REQUESTS_TO_REGISTER: u64 = 4;
@@ -27,6 +29,7 @@ pub(super) async fn run(world: World) {
     let ttl = Duration::from_secs(random::number(2..16) as u64);
     let instances = if random::happens(0.05) { 1000 } else { random::millis(1..150).as_millis() as usize };
     let client = world.client("server").await;
+    let at_start = log::requests();
     let mut registering = JoinSet::new();
     for number in 0..instances {
         let (client, instance) = (client.clone(), Descriptor::new(NAME, format!("{number:04}"), "10.0.0.5:80"));
@@ -52,6 +55,8 @@ pub(super) async fn run(world: World) {
     sleep(outage).await;
     world.cluster.slow_writes(random::millis(1..20), Duration::from_secs(30));
     let (before, since) = (log::requests(), Instant::now());
+    // The outage may have held back watches of the first registrations. They arrive now, but are no part of the recovery.
+    let before = before.max(at_start + FIRST_REQUESTS * instances as u64);
     // This allows for the election of a new leader, the client's longest backoff, and the writes themselves.
     let max_delay = Duration::from_secs(20) + Duration::from_millis(20) * 4 * instances as u32;
     let all_back = async {
@@ -68,7 +73,7 @@ pub(super) async fn run(world: World) {
             view.instances().len()
         ));
     }
-    let requests = log::requests() - before;
+    let requests = log::requests().saturating_sub(before);
     trace!("all are back after {:.1?} and {requests} requests", since.elapsed());
     if requests > REQUESTS_TO_REGISTER * instances as u64 + OTHER_REQUESTS {
         report_violation(format!("{instances} instances needed {requests} requests to register again"));
