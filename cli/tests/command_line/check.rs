@@ -60,12 +60,13 @@ async fn missing_permissions_are_named_and_a_wrong_password_exits_with_77() {
     assert_eq!((denied.code, denied.out.as_str(), denied.err.lines().count()), (77, "", 1), "{denied:?}");
     // A command that has started keeps running.
     let version = format!("http://{}/version", server.address());
-    let script = "trap 'exit 3' TERM; sleep 1000 & wait";
+    let script = "trap 'exit 3' TERM; echo trapped; sleep 1000 & wait";
     let instance =
         ["api", "one", "10.0.0.1:80", "--prefix", "/go-core-2", "--check", &version, "--", "sh", "-c", script];
     let mut job = shell.start(&[&["register"][..], &instance].concat());
     let message = job.stderr_line().await;
     assert!(message.contains("trying again: "), "{message:?}");
+    assert_eq!(job.line().await, "trapped");
     Job::signal(job.pid(), libc::SIGTERM);
     assert_eq!(job.exited().await.code(), Some(3));
     let wrong = shell.with_env("ETCDCTL_PASSWORD", "a-secret").run(&["check", "--json"]).await;
