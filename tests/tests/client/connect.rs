@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use gocore_etcd_core::{Client, ClientConfig, ErrorKind};
 use gocore_etcd_tests::fixtures::{MAX_POLLS, SHORT_WAIT, keys, poll_at_most};
-use gocore_etcd_tests::{Auth, Log, Proxy, Server, ServerOptions, eventually};
+use gocore_etcd_tests::{Auth, Log, Proxy, Server, ServerOptions, eventually, needs_etcd};
 
 use crate::fixtures::{WAIT_TIMEOUT, client, connect_error, connect_with, expect_connect_error};
 
@@ -122,6 +122,7 @@ async fn a_connect_dropped_at_any_await_leaves_no_connection_and_no_key() {
 
 #[tokio::test]
 async fn the_peer_port_and_https_to_a_server_without_tls_get_a_hint() {
+    needs_etcd!("3.6.0", "a peer port that serves no clients");
     let server = Server::plain().await;
     let members = server.client().await.member_list().await.expect("members");
     let peer_url = members.members()[0].peer_urls()[0].clone();
