@@ -4,7 +4,7 @@
 use std::time::Duration;
 
 use gocore_etcd_core::{ClientConfig, Descriptor, TlsConfig};
-use gocore_etcd_tests::{Auth, Pki, Server, ServerOptions, eventually, needs_etcd};
+use gocore_etcd_tests::{Auth, Pki, Server, ServerOptions, eventually, needs_etcd, not_checked};
 use tokio::time::{Instant, sleep};
 
 use crate::fixtures::{WAIT_TIMEOUT, as_user, connect_with};
@@ -47,7 +47,7 @@ async fn assert_quiet(options: ServerOptions, tls: Option<TlsConfig>) {
     let metrics = &eventually(WAIT_TIMEOUT, "all streams have ended", are_all_ended).await - &before;
     assert!(metrics.requests_of("LeaseKeepAlive") >= 2);
     if has_stalled {
-        return println!("the machine has stalled, so etcd was not healthy");
+        return not_checked("that a healthy client is quiet", "the machine has stalled, so etcd was not healthy");
     }
     // Every client can only cancel a watch stream.
     let failed: Vec<_> = metrics.failed_requests().into_iter().filter(|(method, _)| *method != "Watch").collect();
