@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use gocore_etcd_core::ErrorKind;
-use gocore_etcd_core::config::engine::{Outcome, Renewals, ReportState, Reports, Rollout, Saved, Target};
+use gocore_etcd_core::config::engine::{Outcome, Renewals, Report, ReportState, Reports, Rollout, Saved, Target};
 use tokio::time::Instant;
 
 use super::reports::{LiveReports, Progress, RENEWAL_TIMEOUT};
@@ -12,6 +12,8 @@ use super::verdict::Verdict;
 use crate::failure::{self, CliResult, Failure, print_message};
 
 mod bake;
+#[cfg(test)]
+mod tests;
 
 /// How long the other instances have after a failure, if that is undone. A silent one must not delay the rollback.
 const TIME_AFTER_FAILURE: Duration = Duration::from_secs(2);
@@ -45,6 +47,8 @@ impl Goal {
 pub(super) struct Waiter<'a> {
     live: LiveReports<'a>,
     goal: Goal,
+    /// The last reports of the instances that have ended while the change ran.
+    ended: Vec<Report>,
     /// The ids of the reports at the save.
     at_save: BTreeSet<String>,
     /// How many of their instances had not ended.
@@ -61,6 +65,7 @@ impl<'a> Waiter<'a> {
             snapshots: live.snapshots(),
             live,
             goal,
+            ended: Vec::new(),
             at_save: BTreeSet::new(),
             running_at_save: 0,
             none_running_since: None,
@@ -160,17 +165,29 @@ impl<'a> Waiter<'a> {
                     return change.await;
                 },
             }
+            self.ended.extend(self.live.reports.extract_if(.., |report| report.ended));
         }
     }
 
-    /// Waits until the instances that report now have decided on a save, and then as long as it must bake.
+    /// Starts with the instances that ran at a save. The end of one may arrive before the response to the save that has
+    /// caused it, so their revisions tell which came first.
+    async fn start_rollout(&mut self, saved: &Saved) -> CliResult<Rollout> {
+        let mut reports = [std::mem::take(&mut self.ended), self.live.reports.clone()].concat();
+        reports.retain(|report| !report.ended || report.mod_revision > saved.revision());
+        self.at_save = reports.iter().map(|report| report.id.clone()).collect();
+        self.snapshots = self.live.snapshots();
+        let running = reports.iter().map(|report| Report { ended: false, ..report.clone() }).collect();
+        let mut rollout = Rollout::new(self.target(saved).await?, running);
+        self.running_at_save = rollout.reporting().count();
+        rollout.update(reports);
+        Ok(rollout)
+    }
+
+    /// Waits until the instances that ran at a save have decided on it, and then as long as it must bake.
     pub(super) async fn wait(&mut self, saved: &Saved) -> CliResult<Verdict> {
         let Goal { timeout, bake, min_instances, is_guarded } = self.goal;
         let (started, mut progress) = (Instant::now(), Progress::default());
-        self.at_save = self.live.reports.iter().map(|report| report.id.clone()).collect();
-        self.snapshots = self.live.snapshots();
-        let mut rollout = Rollout::new(self.target(saved).await?, self.live.reports.clone());
-        self.running_at_save = rollout.reporting().count();
+        let mut rollout = self.start_rollout(saved).await?;
         if is_guarded && bake.is_some() && self.running_at_save < min_instances {
             print_message(&format!(
                 "warning: only {} of {min_instances} instances (--min-instances) run at the save, so the change is not \

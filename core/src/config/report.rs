@@ -61,6 +61,8 @@ pub struct Report {
     pub ended: bool,
     /// The lease of the report's key.
     pub lease: i64,
+    /// The revision at which the report was last written.
+    pub mod_revision: i64,
 }
 
 /// What a manager has done with a document.
@@ -146,6 +148,7 @@ impl Report {
             announces_end: ended.is_some(),
             ended: ended.unwrap_or_default(),
             lease: kv.lease,
+            mod_revision: kv.mod_revision,
         }
     }
 
