@@ -192,6 +192,8 @@ CLOSING_SCENARIOS = {
             client = Client(PROXY, prefix=PREFIX)
             lock = client.lock("k", ttl=60)
             hold()
+            # Python 3.14 deletes the last variable first, and a lock that is collected before its client warns.
+            del client, lock
         main()
     """,
     "a close that was interrupted, and its client collected": """

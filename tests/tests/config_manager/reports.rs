@@ -334,7 +334,7 @@ async fn a_report_outlasts_a_restart_of_etcd_and_a_lost_lease() {
     let mut etcd = server.client().await;
     etcd.lease_revoke(lease).await.expect("revoke");
     // The reader must not take the instance for ended in between.
-    let with_first_lease = |report| Report { lease: before.lease, ..report };
+    let with_first_lease = |report| Report { lease: before.lease, mod_revision: before.mod_revision, ..report };
     assert_eq!(with_first_lease(next(&mut watch).await.remove(0)), before);
     assert_eq!(with_first_lease(report(&source, 0, Applied).await), before);
     let restored = etcd.get(PREFIX, Some(GetOptions::new().with_prefix())).await.expect("get");
