@@ -4,10 +4,10 @@ use std::fs;
 use std::os::unix::process::ExitStatusExt;
 use std::sync::Arc;
 
-use gocore_etcd_core::Listing;
 use gocore_etcd_core::config::Manager;
 use gocore_etcd_core::config::engine::Reports;
 use gocore_etcd_core::etcd_client::Permission;
+use gocore_etcd_core::{Client, ClientConfig, Listing};
 use gocore_etcd_tests::fixtures::WAIT_TIMEOUT;
 use gocore_etcd_tests::{Proxy, Server, eventually};
 use serde_json::json;
@@ -294,13 +294,18 @@ async fn a_change_costs_each_manager_one_proposal() {
     let shell = Shell::with_own_server().await;
     shell.config(&["set", "app", "limit", "5"], 0).await;
     let mut managers = Vec::new();
+    // A report whose write has timed out costs a second proposal, which finds out whether it was applied.
+    let config = ClientConfig::new([shell.server.endpoint()]).prefix(shell.client.key([]));
     for _ in 0..10 {
-        let client = shell.client_at(shell.server.endpoint()).await;
+        let client = Client::connect(config.clone().request_timeout(4 * WAIT_TIMEOUT)).await.unwrap();
         for _ in 0..count / 10 {
             managers.push(instance(&client, &["app"], 10).await);
         }
     }
     shell.until_reports("app", count).await;
+    // The first write of a report has a short timeout. Once the next one is stored, nothing is left of it.
+    let first = shell.command(&["config", "set", "app", "limit", "7", "--wait-timeout", "2m"]).output().await.unwrap();
+    assert!(first.status.success(), "{first:?}");
     let before = shell.server.metrics().await.proposals();
     let set = ["config", "set", "app", "limit", "6", "--wait-timeout", "2m", "--rollback-if-refused", "--bake", "1s"];
     let set = shell.command(&set).output().await.unwrap();
