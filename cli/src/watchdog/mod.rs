@@ -40,6 +40,8 @@ use tokio::net::unix::{OwnedReadHalf, OwnedWriteHalf};
 
 pub(crate) use self::message::Program;
 use self::message::{Report, Request};
+#[cfg(test)]
+pub(crate) use self::tree::CHILD_PROCESS_TEST_LOCK;
 pub(crate) use self::tree::descendants_of;
 use self::witness::Witness;
 use crate::failure::{self, CliResult, Failure};

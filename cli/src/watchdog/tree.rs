@@ -16,7 +16,7 @@ const NEAR_PIDS: i32 = 1 << 16;
 
 /// Held by the tests that start processes or call [`kill_all`], which would kill and reap those of other tests.
 #[cfg(test)]
-pub(super) static CHILD_PROCESS_TEST_LOCK: tokio::sync::Mutex<()> = tokio::sync::Mutex::const_new(());
+pub(crate) static CHILD_PROCESS_TEST_LOCK: tokio::sync::Mutex<()> = tokio::sync::Mutex::const_new(());
 
 /// Makes this process the parent of every process below it whose own parent has exited.
 pub(super) fn adopt_orphans() -> io::Result<()> {

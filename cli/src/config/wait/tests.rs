@@ -9,6 +9,7 @@ use super::*;
 
 #[tokio::test]
 async fn an_instance_that_ends_between_a_save_and_its_response_ran_at_the_save() {
+    let _children = crate::watchdog::CHILD_PROCESS_TEST_LOCK.lock().await;
     let server = Server::plain().await;
     let (client, etcd) = (client_of(&server).await, server.client().await);
     let source = client.config_source("app").unwrap();
