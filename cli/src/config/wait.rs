@@ -180,14 +180,15 @@ impl<'a> Waiter<'a> {
         let mut rollout = Rollout::new(self.target(saved).await?, running);
         self.running_at_save = rollout.reporting().count();
         rollout.update(reports);
+        self.note_running(&rollout);
         Ok(rollout)
     }
 
     /// Waits until the instances that ran at a save have decided on it, and then as long as it must bake.
     pub(super) async fn wait(&mut self, saved: &Saved) -> CliResult<Verdict> {
         let Goal { timeout, bake, min_instances, is_guarded } = self.goal;
-        let (started, mut progress) = (Instant::now(), Progress::default());
         let mut rollout = self.start_rollout(saved).await?;
+        let (started, mut progress) = (Instant::now(), Progress::default());
         if is_guarded && bake.is_some() && self.running_at_save < min_instances {
             print_message(&format!(
                 "warning: only {} of {min_instances} instances (--min-instances) run at the save, so the change is not \
@@ -260,9 +261,13 @@ impl<'a> Waiter<'a> {
         if has_changed {
             rollout.update(self.live.reports.clone());
         }
+        self.note_running(rollout);
+        Ok(())
+    }
+
+    fn note_running(&mut self, rollout: &Rollout) {
         let runs_none = rollout.reporting().next().is_none();
         self.none_running_since = runs_none.then(|| self.none_running_since.unwrap_or_else(Instant::now));
-        Ok(())
     }
 }
 
