@@ -1,4 +1,4 @@
-//! What the C library and the Python package share. Not meant for users of the Rust crate.
+//! What the C library and the Python package share. May use all other layers. Not meant for users of the Rust crate.
 //!
 //! # Layout
 //! - `runtime`: one tokio runtime per process, started with the first client and ended after the last;

@@ -7,9 +7,10 @@
 //! - `timing`: the times after which the client acts on silence
 //! - `http2/`: the HTTP/2 connections, and gRPC's message framing
 //! - `error_class`: classifies errors: the kind, whether a retry can help
+//! - `server_features`: what the version of etcd supports
 //! - `token`: the user's auth token, renewed once for all requests
 //! - `identity/`, `endpoints/`, `routing/`: which cluster is ours, which endpoints work, and where a request goes
-//! - `server_features`, `handle`: [`Transport`], the handle through which a client sends everything
+//! - `handle`: [`Transport`], the handle through which a client sends everything
 //! - `unary/`, `streams/`, `upkeep/`: requests, streams and background tasks
 //! - `connect`: builds all of it
 //!

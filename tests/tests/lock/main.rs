@@ -1,5 +1,6 @@
-//! The guarantees that locks and elections share, because they have one implementation (`core/src/contender`). Most
-//! tests run for both, see `lock_or_election.rs`. What only elections have is tested in `tests/tests/election`.
+//! The guarantees that locks and elections share, because they have one implementation
+//! (`core/src/coordination/lock_queue`). Most tests run for both, see `lock_or_election.rs`. What only elections have is
+//! tested in `tests/tests/election`.
 //!
 //! A contender is a key in the queue of a lock or election. A session is the lease that a client's contenders share. A
 //! call is "warm" if its session already exists, and "cold" if it must create one.
