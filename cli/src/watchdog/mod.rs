@@ -218,7 +218,7 @@ mod tests {
 
     #[tokio::test]
     async fn a_killed_watchdog_is_noticed_also_if_it_had_unread_requests() {
-        let _children = tree::CHILD_PROCESS_TEST_LOCK.lock().await;
+        let _children = CHILD_PROCESS_TEST_LOCK.lock().await;
         for has_requests in [false, true] {
             let (ours, theirs) = UnixStream::pair().unwrap();
             let mut watchdog = ForkedWatchdog { socket: ours, pid: std::process::id() as i32 }.connect().unwrap();
