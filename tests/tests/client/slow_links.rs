@@ -185,7 +185,8 @@ async fn behind_a_proxy_with_two_paths(server: &Server) -> (GrpcProxy, [Proxy; 2
     let client = client([proxy.endpoint()]).await;
     let view = live_view(&client).await;
     paths[1].end_fault();
-    let uses_both = async || (paths[1].traffic().open > 0).then_some(());
+    // The proxy uses a connection only once etcd has answered its handshake.
+    let uses_both = async || (paths[1].traffic().response_bytes > 0).then_some(());
     eventually(3 * WAIT_TIMEOUT, "the proxy uses both paths", uses_both).await;
     (proxy, paths, client, view)
 }
