@@ -26,6 +26,7 @@ pub use options::ServerOptions;
 
 use crate::binary::{Etcd, Version};
 use crate::child::ChildGuard;
+use crate::fixtures::WAIT_TIMEOUT;
 use crate::launch::{DATA_DIR, env_var_names};
 pub(crate) use crate::launch::{Membership, Timing};
 use crate::metrics::Metrics;
@@ -195,7 +196,7 @@ impl Server {
     /// # Panics
     /// If it cannot connect.
     pub async fn connect(&self, user: Option<(&str, &str)>) -> Client {
-        let mut options = ConnectOptions::new().with_connect_timeout(HEALTH_TIMEOUT);
+        let mut options = ConnectOptions::new().with_connect_timeout(WAIT_TIMEOUT);
         if let Some((name, password)) = user {
             options = options.with_user(name, password).with_auto_token_refresh(true);
         }
@@ -214,7 +215,7 @@ impl Server {
     /// # Panics
     /// If the server does not answer.
     pub async fn metrics(&self) -> Metrics {
-        self.try_metrics().await.expect("the server's metrics")
+        self.metrics_within(WAIT_TIMEOUT).await.expect("the server's metrics")
     }
 
     /// The id of its process; 0 if it does not run.
@@ -222,12 +223,16 @@ impl Server {
         self.pid.load(Relaxed)
     }
 
-    /// As [`metrics`](Self::metrics).
+    /// As [`metrics`](Self::metrics), for a server that may be down: it waits only as long as a health check.
     ///
     /// # Errors
     /// The server does not answer in time.
     pub async fn try_metrics(&self) -> io::Result<Metrics> {
-        Ok(Metrics::parse(&http::get(self.ports.metrics.number(), "/metrics", HEALTH_TIMEOUT).await?))
+        self.metrics_within(HEALTH_TIMEOUT).await
+    }
+
+    async fn metrics_within(&self, timeout: Duration) -> io::Result<Metrics> {
+        Ok(Metrics::parse(&http::get(self.ports.metrics.number(), "/metrics", timeout).await?))
     }
 
     /// Whether the server is healthy. A frozen server is not.
