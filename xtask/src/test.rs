@@ -61,11 +61,14 @@ pub(crate) fn run(args: &[String]) -> Result<()> {
 
 /// The `cargo test` command. It runs in the workspace's root, so it tests the default members unless `args` name one.
 fn command(args: &[String]) -> Command {
-    // With `--no-fail-fast`, the tests after a failure run too; the failures are listed at the end. With
-    // `--all-features`, a package that is tested alone has the features that other packages enable in the workspace.
-    // Without them, some of its tests would be left out silently.
+    // With `--no-fail-fast`, the tests after a failure run too; the failures are listed at the end.
     let runner = format!("target.'cfg(target_os = \"linux\")'.runner = {TIMEOUT_COMMAND:?}");
-    let mut test = cargo(&["test", "--locked", "--no-fail-fast", "--all-features", "--config", &runner]);
+    let mut test = cargo(&["test", "--locked", "--no-fail-fast", "--config", &runner]);
+    // A package that is tested alone lacks the features that the others enable, and so some of its tests. Otherwise no
+    // feature is added: the core would be compiled once more, beside the build of the demo and the wheel.
+    if args.iter().take_while(|arg| *arg != "--").any(|arg| arg.starts_with("--package") || arg.starts_with("-p")) {
+        test.arg("--all-features");
+    }
     test.args(args.iter().filter(|arg| *arg != "--no-fail-fast"));
     test
 }

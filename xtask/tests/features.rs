@@ -1,4 +1,4 @@
-//! The demo and the tests reuse the crates that `cargo xtask` has compiled for itself.
+//! `cargo xtask`, the demo, the quick build of the wheel and the tests share the crates that they compile.
 
 use std::collections::BTreeSet;
 
@@ -22,5 +22,25 @@ fn the_dependencies_of_xtask_have_the_same_features_as_in_the_tests() {
         let of_tests = crates(&["--edges", test_edges]);
         let compiled_twice: Vec<_> = of_xtask.difference(&of_tests).collect();
         assert!(compiled_twice.is_empty(), "enable their missing features in xtask/Cargo.toml: {compiled_twice:?}");
+    }
+}
+
+#[test]
+fn the_demo_the_wheel_and_the_tests_have_the_same_features() {
+    let script = include_str!("../../tools/cargo-for-tests").lines().last().expect("the packages");
+    let wheel: Vec<_> = script.split_whitespace().collect();
+    let name = |line: &String| line.split(' ').take(2).collect::<Vec<_>>().join(" ");
+    for (edges, test_edges) in
+        [("normal,build", "normal,build,dev"), ("normal,no-proc-macro", "normal,dev,no-proc-macro")]
+    {
+        let of_tests = crates(&["--edges", test_edges]);
+        let names: BTreeSet<_> = of_tests.iter().map(name).collect();
+        for selection in [&[][..], &wheel] {
+            let built = crates(&[selection, &["--edges", edges]].concat());
+            assert!(built.iter().any(|line| line.starts_with("gocore-etcd-core v")), "{built:?}");
+            let compiled_twice: Vec<_> =
+                built.difference(&of_tests).filter(|line| names.contains(&name(line))).collect();
+            assert!(compiled_twice.is_empty(), "with other features in {selection:?}: {compiled_twice:?}");
+        }
     }
 }

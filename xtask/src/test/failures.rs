@@ -24,7 +24,7 @@ pub(super) struct Failures {
 /// A test program that has failed.
 #[derive(Debug)]
 struct Target {
-    /// The arguments for `cargo test` that run it again.
+    /// The arguments for `cargo xtask test` that run it again.
     name: String,
     tests: Vec<Test>,
 }
@@ -53,6 +53,7 @@ impl Failures {
     }
 
     pub(super) fn read_line(&mut self, line: &str) {
+        let line = &without_package(line);
         let output_of = line.strip_prefix("---- ").and_then(|rest| rest.strip_suffix(" stdout ----"));
         if line.starts_with("test result: ") {
             self.any_was_run = true;
@@ -94,7 +95,7 @@ impl fmt::Display for Failures {
             }
         }
         for target in &self.targets {
-            writeln!(f, "\nfailed: {}", target.name)?;
+            writeln!(f, "\nfailed: cargo xtask test {}", target.name)?;
             for test in &target.tests {
                 writeln!(f, "  {}", test.name)?;
             }
@@ -103,6 +104,15 @@ impl fmt::Display for Failures {
             }
         }
         Ok(())
+    }
+}
+
+/// Removes `-p NAME` from cargo's advice how to run a failed program again. With it, cargo would choose other features,
+/// and compile the core and many dependencies once more.
+pub(super) fn without_package(line: &str) -> String {
+    match line.split_once("`-p ").and_then(|(before, rest)| Some((before, rest.split_once(" --")?.1))) {
+        Some((before, target)) => format!("{before}`--{target}"),
+        None => line.to_owned(),
     }
 }
 

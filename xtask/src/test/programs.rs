@@ -11,7 +11,7 @@ use anyhow::{Context, Result, ensure};
 use gocore_etcd_release::cargo::{build_and_collect_messages, format_command};
 use serde_json::Value;
 
-use super::failures::Failures;
+use super::failures::{Failures, without_package};
 use super::{TIMEOUT_COMMAND, command};
 
 /// How many programs run at the same time. The last tests of most programs only wait, which leaves the CPU idle.
@@ -29,7 +29,7 @@ pub(super) fn selected(test: Command) -> (Result<()>, Failures) {
     let shown = format_command(&test);
     eprintln!("$ {shown}");
     let mut failures = Failures::default();
-    let outcome = run(test, |line| println!("{line}"));
+    let outcome = run(test, |line| println!("{}", without_package(line)));
     (record_failures(&shown, outcome, &mut failures), failures)
 }
 
@@ -43,7 +43,7 @@ pub(super) fn all(with_env: impl Fn(Command) -> Command + Sync) -> Result<(Resul
     let test = |arg: &str| command(&[arg.to_owned()]);
     let mut programs: Vec<_> =
         build_and_collect_messages(&mut test("--no-run"), &[])?.iter().filter_map(program).collect();
-    let rank = |name: &str| LONGEST.iter().position(|long| name.ends_with(&format!("--test {long}")));
+    let rank = |name: &str| LONGEST.iter().position(|long| name == format!("--test {long}"));
     programs.sort_by_key(|(name, _)| rank(name).unwrap_or(LONGEST.len()));
     programs.push((DOCTESTS.to_owned(), test(DOCTESTS)));
     let waiting = Mutex::new(programs.into_iter());
@@ -55,6 +55,9 @@ pub(super) fn all(with_env: impl Fn(Command) -> Command + Sync) -> Result<(Resul
                 while let Some((name, command)) = next() {
                     let mut command = with_env(command);
                     command.env("RUST_TEST_THREADS", THREADS);
+                    // Several packages have a `--lib`.
+                    let dir = command.get_current_dir().and_then(Path::file_name).filter(|_| name == "--lib");
+                    let dir = dir.map(|dir| format!("{}, ", dir.display())).unwrap_or_default();
                     let started = Instant::now();
                     let mut outcome = run(command, |_| {});
                     if let Ok((status, output)) = &mut outcome
@@ -64,7 +67,7 @@ pub(super) fn all(with_env: impl Fn(Command) -> Command + Sync) -> Result<(Resul
                         output.push(format!("error: test failed, to rerun pass `{name}`"));
                     }
                     let mut result = result.lock().unwrap_or_else(PoisonError::into_inner);
-                    println!("$ cargo test {name}    # {:.0?}", started.elapsed());
+                    println!("$ cargo xtask test {name}    # {dir}{:.0?}", started.elapsed());
                     for line in outcome.iter().flat_map(|(_, output)| output) {
                         println!("{line}");
                     }
@@ -77,13 +80,10 @@ pub(super) fn all(with_env: impl Fn(Command) -> Command + Sync) -> Result<(Resul
     Ok(result.into_inner().unwrap_or_else(PoisonError::into_inner))
 }
 
-/// The test program that a message of cargo reports, with the arguments with which `cargo test` runs it alone.
+/// The test program that a message of cargo reports, with the arguments with which `cargo xtask test` runs it again.
 fn program(message: &Value) -> Option<(String, Command)> {
     let path = message["executable"].as_str().filter(|_| message["profile"]["test"] == true)?;
     let dir = Path::new(message["manifest_path"].as_str()?).parent()?;
-    // Ends with `#name@version`, or with `#version` if the directory has the package's name.
-    let id = message["package_id"].as_str()?.rsplit('#').next()?;
-    let package = id.split_once('@').map(|(name, _)| name).or(dir.file_name()?.to_str())?;
     let target = &message["target"];
     let target = match target["kind"][0].as_str()? {
         kind @ ("test" | "bin") => format!("--{kind} {}", target["name"].as_str()?),
@@ -93,7 +93,7 @@ fn program(message: &Value) -> Option<(String, Command)> {
     let argv = [wrapper, &[path]].concat();
     let mut program = Command::new(argv[0]);
     program.args(&argv[1..]).current_dir(dir);
-    Some((format!("--package {package} {target}"), program))
+    Some((target, program))
 }
 
 /// Adds the failures in the output of a command, and fails if the command has failed.
@@ -137,18 +137,16 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_built_program_has_the_arguments_that_run_it_alone() {
-        let built = |id: &str, kind: &str, test: bool| {
-            let target = json!({"name": "one", "kind": [kind]});
-            let (manifest, profile) = ("/work/part/Cargo.toml", json!({ "test": test }));
-            let message = json!({"manifest_path": manifest, "package_id": id, "target": target, "profile": profile,
+    fn a_built_program_has_arguments_that_run_it_again_with_the_same_build() {
+        let built = |kind: &str, test: bool| {
+            let (target, profile) = (json!({"name": "one", "kind": [kind]}), json!({ "test": test }));
+            let message = json!({"manifest_path": "/work/part/Cargo.toml", "target": target, "profile": profile,
                 "executable": "/built/one-1"});
             program(&message).map(|(args, _)| args)
         };
-        let named = "path+file:///work/part#the-part@0.2.0";
-        assert_eq!(built(named, "test", true).as_deref(), Some("--package the-part --test one"));
-        assert_eq!(built(named, "cdylib", true).as_deref(), Some("--package the-part --lib"));
-        assert_eq!(built("path+file:///work/part#0.2.0", "bin", true).as_deref(), Some("--package part --bin one"));
-        assert_eq!(built(named, "bin", false), None);
+        assert_eq!(built("test", true).as_deref(), Some("--test one"));
+        assert_eq!(built("cdylib", true).as_deref(), Some("--lib"));
+        assert_eq!(built("bin", true).as_deref(), Some("--bin one"));
+        assert_eq!(built("bin", false), None);
     }
 }

@@ -28,8 +28,15 @@ fn the_summary_reports_a_partial_run_and_a_failed_build() {
 }
 
 #[test]
-fn a_single_package_is_tested_with_all_features() {
-    let test = command(&["--package", "gocore-etcd-core", "--lib"].map(str::to_owned));
-    let args: Vec<_> = test.get_args().map(|arg| arg.to_string_lossy()).collect();
-    assert!(args.iter().any(|arg| arg == "--all-features"), "{args:?}");
+fn only_a_package_that_is_tested_alone_gets_other_features_than_the_demo() {
+    let adds_features = |args: &str| {
+        let test = command(&args.split_whitespace().map(str::to_owned).collect::<Vec<_>>());
+        test.get_args().any(|arg| arg.to_string_lossy().contains("features"))
+    };
+    for args in ["--package gocore-etcd-core --lib", "--package=gocore-etcd-core", "--lib -p gocore-etcd-core"] {
+        assert!(adds_features(args), "{args}");
+    }
+    for args in ["", "--no-run", "--doc", "--lib", "--test lock -- operators"] {
+        assert!(!adds_features(args), "{args}");
+    }
 }

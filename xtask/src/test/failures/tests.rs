@@ -69,11 +69,11 @@ txns::worse printed last:
   --- the log of etcd alone at 127.0.0.1:1:
   ---
 
-failed: -p gocore-etcd-tests --test kv
+failed: cargo xtask test --test kv
   keys::bad
   txns::worse
 
-failed: -p gocore-etcd-tests --test lock
+failed: cargo xtask test --test lock
   the program exited before its tests had finished
 ";
     assert_eq!(parsed(CARGO_TEST_OUTPUT).to_string(), report);
@@ -83,7 +83,7 @@ failed: -p gocore-etcd-tests --test lock
 fn failed_examples_of_the_documentation_are_named_too() {
     let (tests, _) = CARGO_TEST_OUTPUT.split_once("     Running tests/lock").unwrap();
     let examples = tests.replace("error: test failed", "error: doctest failed").replace("--test kv", "--doc");
-    assert!(parsed(&examples).to_string().contains("failed: -p gocore-etcd-tests --doc\n  keys::bad\n"));
+    assert!(parsed(&examples).to_string().contains("failed: cargo xtask test --doc\n  keys::bad\n"));
 }
 
 #[test]
