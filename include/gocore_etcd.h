@@ -5,104 +5,127 @@
  * A program:
  *
  *     const char *endpoints[] = {"127.0.0.1:2379"};
+ *     const int64_t timeout_ms = 5000;
  *     gocore_etcd_client_config config = GOCORE_ETCD_CLIENT_CONFIG_INIT;
  *     gocore_etcd_client *client;
  *     gocore_etcd_lock *lock;
+ *     gocore_etcd_error *err;
  *     config.endpoints = endpoints;
  *     config.endpoints_len = 1;
- *     if (gocore_etcd_client_connect(&config, &client, NULL) == GOCORE_ETCD_STATUS_OK) {
- *         if (gocore_etcd_lock_acquire(client, "jobs/cleanup", NULL, 5000, NULL, &lock, NULL) == GOCORE_ETCD_STATUS_OK) {
- *             ... the work ...
- *             gocore_etcd_lock_unlock(lock, 0, NULL);
- *             gocore_etcd_lock_free(lock);
- *         }
- *         gocore_etcd_client_close(client, 0, NULL);
- *         gocore_etcd_client_free(client);
- *     }
+ *     if (gocore_etcd_client_connect(&config, &client, &err) != GOCORE_ETCD_STATUS_OK)
+ *         ... print gocore_etcd_error_message(err), and exit ...
+ *     if (gocore_etcd_lock_acquire(client, "cleanup", NULL, timeout_ms, NULL, &lock, &err) != GOCORE_ETCD_STATUS_OK)
+ *         ... the same ...
+ *     ... the work ...
+ *     gocore_etcd_lock_free(lock); // unlocks
+ *     if (gocore_etcd_client_close(client, timeout_ms, &err) != GOCORE_ETCD_STATUS_OK)
+ *         ... the same ...
+ *     gocore_etcd_client_free(client);
  *
  * OWNERSHIP
- *   The caller owns every handle that a function returns through an output, and frees it with the function of its type:
- *   gocore_etcd_x by gocore_etcd_x_free, in any order, from any thread, once; NULL is allowed. Freeing waits only
- *   for the running callback of a configuration source of your own: see gocore_etcd_config_source_free.
- *   Handles keep their client alive. A const pointer that a getter returns is borrowed from its handle. Arguments are
- *   read during the call, and copied if they are needed longer.
+ *   - The caller owns every handle that a function returns through an output, and frees it with the function of its
+ *     type: gocore_etcd_x by gocore_etcd_x_free, in any order, from any thread, once; NULL is allowed.
+ *   - Freeing waits only for the running callback of a configuration source of your own: see
+ *     gocore_etcd_config_source_free.
+ *   - Handles keep their client alive.
+ *   - A const pointer that a getter returns is borrowed from its handle.
+ *   - Arguments are read during the call, and copied if they are needed longer.
  *
  * THREADS
- *   Every function may be called from any thread, any number at once, on the same handle too. A call that has begun
- *   before its handle is freed finishes safely; beginning one at the same time as or after the freeing, or freeing
- *   twice, is the caller's error. A function blocks when it takes a timeout and no callback; so does
- *   gocore_etcd_client_connect, whose timeout is in its configuration. Each says so under "Threads". All others never
- *   wait: those that read a handle, those that start something and call back, those named _cancel, and those named
- *   _free, apart from the case under OWNERSHIP. A thread that waits may do the library's work meanwhile, its I/O among
- *   it, if its stack has room for that (768 KiB): then a response wakes no other thread. It does so for about the first
- *   10 ms of a call, with its signals blocked, so that no code of the application runs there, not even a signal
- *   handler. A thread that is cancelled (pthread_cancel, deferred as it is by default) in a call ends after it; a call
- *   must not be left by longjmp. The library raises no SIGPIPE. A thread or coroutine that calls the library needs a
- *   stack of at least 256 KiB.
+ *   - Every function may be called from any thread, any number at once, on the same handle too.
+ *   - A call that has begun before its handle is freed finishes safely; beginning one at the same time as or after the
+ *     freeing, or freeing twice, is the caller's error.
+ *   - A function blocks when it takes a timeout and no callback. So do gocore_etcd_client_connect, whose timeout is in
+ *     its configuration, gocore_etcd_config_manager_update, and gocore_etcd_kv_watch with `no_snapshot`. Each says so
+ *     under "Threads".
+ *   - All others never wait: those that read a handle, those that start something and call back, those named _cancel,
+ *     and those named _free, apart from the case under OWNERSHIP.
+ *   - A thread that waits may do the library's work meanwhile, its I/O among it, if its stack has room for that (768
+ *     KiB): then a response wakes no other thread. It does so for about the first 10 ms of a call, with its signals
+ *     blocked, so that no code of the application runs there, not even a signal handler.
+ *   - A thread that is cancelled (pthread_cancel, deferred as it is by default) in a call ends after it; a call must
+ *     not be left by longjmp.
+ *   - The library raises no SIGPIPE.
+ *   - A thread or coroutine that calls the library needs a stack of at least 256 KiB.
  *
  * ERRORS
- *   A function that can fail returns a gocore_etcd_status. Its last parameter `err` may be NULL; otherwise `*err` is
- *   NULL after success and an error that the caller frees after failure. Outputs are NULL (numbers: 0) on failure.
- *   Results that are not errors leave `*err` NULL: NOT_ACQUIRED from gocore_etcd_lock_try_acquire, DEADLINE_EXCEEDED
- *   from gocore_etcd_lock_wait_lost, gocore_etcd_leadership_wait_lost and gocore_etcd_lease_wait_lost, OK with a NULL
- *   entry for a key that does not exist and with a NULL leader when there is no leader. A getter returns its type's
- *   zero for NULL. A pointer that must not be NULL, a string that is not UTF-8, a length without a pointer, an unknown
- *   value of an enumeration, a time out of range: INVALID_ARGUMENT, naming the argument. A bug inside the library is
- *   INTERNAL; the process continues.
+ *   - A function that can fail returns a gocore_etcd_status. Its last parameter `err` may be NULL; otherwise `*err` is
+ *     NULL after success and an error that the caller frees after failure.
+ *   - Outputs are NULL (numbers: 0) on failure.
+ *   - Results that are not errors leave `*err` NULL: NOT_ACQUIRED from gocore_etcd_lock_try_acquire, DEADLINE_EXCEEDED
+ *     from gocore_etcd_lock_wait_lost, gocore_etcd_leadership_wait_lost and gocore_etcd_lease_wait_lost, OK with a NULL
+ *     entry for a key that does not exist and with a NULL leader when there is no leader.
+ *   - A getter returns its type's zero for NULL.
+ *   - A pointer that must not be NULL, a string that is not UTF-8, a length without a pointer, an unknown value of an
+ *     enumeration, a time out of range: INVALID_ARGUMENT, naming the argument.
+ *   - A bug inside the library is INTERNAL; the process continues.
  *
  * STRINGS AND BYTES
- *   Strings are UTF-8 and end with NUL. Keys and values of etcd are bytes with a length; they do not end with NUL, and may
- *   contain it.
+ *   - Strings are UTF-8 and end with NUL.
+ *   - Keys and values of etcd are bytes with a length; they do not end with NUL, and may contain it.
  *
  * TIMEOUTS
- *   `timeout_ms`: 0 is the call's default: the client's request timeout for requests, no timeout for calls that wait for
- *   others; where it is something else the function says so. GOCORE_ETCD_WAIT_FOREVER is no timeout. A timeout covers
- *   connecting, retries and waiting. It is at most a year. Calls that wait for others also take a
- *   gocore_etcd_cancel_token, which may be NULL. After a timeout or cancellation the library cleans up in the
- *   background.
+ *   - `timeout_ms`: 0 is the call's default: the client's request timeout for requests, no timeout for calls that wait
+ *     for others; where it is something else the function says so.
+ *   - GOCORE_ETCD_WAIT_FOREVER is no timeout.
+ *   - A timeout covers connecting, retries and waiting. It is at most a year.
+ *   - Calls that wait for others also take a gocore_etcd_cancel_token, which may be NULL.
+ *   - After a timeout or cancellation the library cleans up in the background.
  *
  * STRUCTS
- *   A struct that is passed to the library begins with its size, and is initialised with the macro of its name and
- *   _INIT: then every field is at its default. Zero is the default of every field. Structs only grow at their end: a
- *   program compiled with an older header runs with a newer library, and one compiled with a newer header runs with an
- *   older library as long as it does not use newer options (else UNSUPPORTED). Elements of arrays have no size and do
- *   not grow.
+ *   - A struct that is passed to the library begins with its size, and is initialised with the macro of its name and
+ *     _INIT: then every field is at its default. Zero is the default of every field.
+ *   - Structs only grow at their end: a program compiled with an older header runs with a newer library, and one
+ *     compiled with a newer header runs with an older library as long as it does not use newer options (else
+ *     UNSUPPORTED).
+ *   - Elements of arrays have no size and do not grow.
  *
  * CALLBACKS
- *   A callback is passed to the function that starts something, with `user_data` and `user_free`. If the start fails no
- *   callback ever runs, and `user_free` has run before the function returns. Otherwise outputs are written before the
- *   first callback can run; callbacks run one at a time for each subscription, on a thread of the library that does
- *   nothing else meanwhile (or in gocore_etcd_client_dispatch, for a client that was connected so): a slow one delays
- *   its own subscription only. These threads have a stack of 8 MiB. Beyond 32 of them, more are only started when no
- *   callback has returned for 100 ms, and for the report of a loss. What a callback gets as a const pointer is borrowed
- *   until it returns; where it can be kept, a function _clone does so. A callback can end its own subscription with
- *   gocore_etcd_subscription_cancel_current, even if the program has not received the handle yet. Every function may be
- *   called inside a callback, blocking ones too. Only functions that wait for callbacks to end, such as
- *   gocore_etcd_subscription_cancel_wait, return WRONG_CONTEXT there. `user_free` runs exactly once, after the last
- *   callback has returned; never in a forked child, never when the process exits. Cancelling and freeing a subscription
- *   do not wait: no callback begins after they have returned, one that is running may finish. A callback must not throw
- *   or longjmp. Once a client has ended (gocore_etcd_client_finish), freeing a manager runs the `user_free` of its
- *   validator on the calling thread, so that no code of a plugin runs after its last call.
+ *   - A callback is passed to the function that starts something, with `user_data` and `user_free`.
+ *   - If the start fails no callback ever runs, and `user_free` has run before the function returns. Otherwise outputs
+ *     are written before the first callback can run.
+ *   - Callbacks run one at a time for each subscription, on a thread of the library that does nothing else meanwhile
+ *     (or in gocore_etcd_client_dispatch, for a client that was connected so): a slow one delays its own subscription
+ *     only.
+ *   - These threads have a stack of 8 MiB. Beyond 32 of them, more are only started when no callback has returned for
+ *     100 ms, and for the report of a loss.
+ *   - What a callback gets as a const pointer is borrowed until it returns; where it can be kept, a function _clone
+ *     does so.
+ *   - A callback can end its own subscription with gocore_etcd_subscription_cancel_current, even if the program has not
+ *     received the handle yet.
+ *   - Every function may be called inside a callback, blocking ones too. Only functions that wait for callbacks to end,
+ *     such as gocore_etcd_subscription_cancel_wait, return WRONG_CONTEXT there.
+ *   - `user_free` runs exactly once, after the last callback has returned; never in a forked child, never when the
+ *     process exits.
+ *   - Cancelling and freeing a subscription do not wait: no callback begins after they have returned, one that is
+ *     running may finish.
+ *   - A callback must not throw or longjmp.
+ *   - Once a client has ended (gocore_etcd_client_finish), freeing a manager runs the `user_free` of its validator on
+ *     the calling thread, so that no code of a plugin runs after its last call.
  *
  * VERSIONS
- *   Functions are never changed and never removed while GOCORE_ETCD_ABI_VERSION stays the same; it is the number in the
- *   name libgocore_etcd.so.0. The library stays loaded once it is loaded: dlclose does not unload it.
+ *   - Functions are never changed and never removed while GOCORE_ETCD_ABI_VERSION stays the same; it is the number in
+ *     the name libgocore_etcd.so.0.
+ *   - The library stays loaded once it is loaded: dlclose does not unload it.
  *
  * FORK
- *   Handles made before a fork are unusable in the child: calls return WRONG_CONTEXT, freeing does nothing (it leaks,
- *   runs no user_free, releases nothing of the parent's). Clients made in the child work there. The parent is not
- *   disturbed. Functions without a status return NULL or 0 there, except for constants such as a fencing token, and a
- *   manager has no last error; so do not use them for a health check in the child.
+ *   - Handles made before a fork are unusable in the child: calls return WRONG_CONTEXT, freeing does nothing (it leaks,
+ *     runs no user_free, releases nothing of the parent's).
+ *   - Functions without a status return NULL or 0 there, except for constants such as a fencing token, and a manager
+ *     has no last error; so do not use them for a health check in the child.
+ *   - Clients made in the child work there. The parent is not disturbed.
  *
  * EXIT AND SIGNALS
- *   A program closes its clients (gocore_etcd_client_close) before it exits; otherwise its keys expire with their TTL.
- *   The library runs nothing at exit. Its own threads block all signals but those of their own faults; it installs no
- *   handler. A call blocks the signals of its thread while it uses state that the library needs to renew leases.
- *   Signal handlers run during the rest of a wait and in callbacks, except the filter that picks a service instance.
- *   Leases are renewed however long a handler takes, unless it blocks while it has interrupted malloc, or handles a
- *   fault (SIGSEGV, SIGBUS, SIGFPE, SIGILL, SIGTRAP, SIGSYS) on a thread of the library.
- *   Callbacks and the work of a leader run on the library's threads, so a process that they start inherits the blocked
- *   signals: SIGTERM does not end it. Between fork and exec, unblock them (or use posix_spawnattr_setsigmask):
+ *   - A program closes its clients (gocore_etcd_client_close) before it exits; otherwise its keys expire with their
+ *     TTL. The library runs nothing at exit.
+ *   - The library installs no signal handler. Its threads block all signals but those of their own faults.
+ *   - A call blocks the signals of its thread while it uses state that the library needs to renew leases. Signal
+ *     handlers run during the rest of a wait and in callbacks, except the filter that picks a service instance.
+ *   - Leases are renewed however long a handler takes, unless it blocks while it has interrupted malloc, or handles a
+ *     fault (SIGSEGV, SIGBUS, SIGFPE, SIGILL, SIGTRAP, SIGSYS) on a thread of the library.
+ *   - Callbacks and the work of a leader run on the library's threads, so a process that they start inherits the
+ *     blocked signals: SIGTERM does not end it. Between fork and exec, unblock them (or use
+ *     posix_spawnattr_setsigmask):
  *
  *     sigset_t none;
  *     sigemptyset(&none);
@@ -128,14 +151,15 @@ extern "C" {
 
 /* Cancels the calls that it was passed to.
  *
- * Ownership: freed with gocore_etcd_cancel_token_free, also while these calls still run. Threads: any.
+ * Ownership: freed with gocore_etcd_cancel_token_free, also while these calls still run.
+ * Threads: any.
  */
 typedef struct gocore_etcd_cancel_token gocore_etcd_cancel_token;
 
 /* A candidacy in the background.
  *
- * Ownership: freed with gocore_etcd_candidacy_free, also inside its own callback; it keeps its client alive. Threads:
- * any number at once.
+ * Ownership: freed with gocore_etcd_candidacy_free, also inside its own callback; it keeps its client alive.
+ * Threads: any number at once.
  */
 typedef struct gocore_etcd_candidacy gocore_etcd_candidacy;
 
@@ -148,8 +172,9 @@ typedef struct gocore_etcd_client gocore_etcd_client;
 
 /* One change of a watched document.
  *
- * Ownership: borrowed for the callback that receives it. The caller frees one from gocore_etcd_config_change_clone
- * with gocore_etcd_config_change_free. Threads: any number may read it at once.
+ * Ownership: borrowed for the callback that receives it. The caller frees one from gocore_etcd_config_change_clone with
+ *   gocore_etcd_config_change_free.
+ * Threads: any number may read it at once.
  */
 typedef struct gocore_etcd_config_change gocore_etcd_config_change;
 
@@ -159,211 +184,241 @@ typedef struct gocore_etcd_config_draft gocore_etcd_config_draft;
 /* The recorded versions of a configuration, the oldest first. "Changes by others" are those of programs that record
  * no history.
  *
- * Ownership: freed with gocore_etcd_config_history_free. Threads: any number may read it at once.
+ * Ownership: freed with gocore_etcd_config_history_free.
+ * Threads: any number may read it at once.
  */
 typedef struct gocore_etcd_config_history gocore_etcd_config_history;
 
 /* The configuration of a program.
  *
- * Ownership: freed with gocore_etcd_config_manager_free; it keeps its sources alive. Threads: any number at once.
+ * Ownership: freed with gocore_etcd_config_manager_free; it keeps its sources alive.
+ * Threads: any number at once.
  */
 typedef struct gocore_etcd_config_manager gocore_etcd_config_manager;
 
 /* A configuration at one moment.
  *
- * Ownership: freed with gocore_etcd_config_snapshot_free. It belongs to no manager or client. Threads: any number may
- * read it at once.
+ * Ownership: freed with gocore_etcd_config_snapshot_free. It belongs to no manager or client.
+ * Threads: any number may read it at once.
  */
 typedef struct gocore_etcd_config_snapshot gocore_etcd_config_snapshot;
 
 /* Stores one configuration document.
  *
- * Ownership: freed with gocore_etcd_config_source_free; it keeps its client alive. Threads: any number at once.
+ * Ownership: freed with gocore_etcd_config_source_free; it keeps its client alive.
+ * Threads: any number at once.
  */
 typedef struct gocore_etcd_config_source gocore_etcd_config_source;
 
 /* A holder of a lock or leadership, or a waiter for it.
  *
- * Ownership: borrowed from its listing. Threads: any number may read it at once.
+ * Ownership: borrowed from its listing.
+ * Threads: any number may read it at once.
  */
 typedef struct gocore_etcd_contender gocore_etcd_contender;
 
 /* Contenders in order of arrival.
  *
- * Ownership: freed with gocore_etcd_contender_listing_free. Threads: any number may read it at once.
+ * Ownership: freed with gocore_etcd_contender_listing_free.
+ * Threads: any number may read it at once.
  */
 typedef struct gocore_etcd_contender_listing gocore_etcd_contender_listing;
 
 /* Why a call failed.
  *
  * Ownership: whoever receives one frees it with gocore_etcd_error_free (a const one is borrowed). It belongs to no
- * client and outlives all of them. Threads: only one thread may free it; any thread may call the getters.
+ *   client and outlives all of them.
+ * Threads: only one thread may free it; any thread may call the getters.
  */
 typedef struct gocore_etcd_error gocore_etcd_error;
 
 /* An instance of a service, as it was registered or found.
  *
  * Ownership: the caller frees an instance that a call or gocore_etcd_instance_clone returned with
- * gocore_etcd_instance_free. An instance of a listing or an event is const and borrowed from it. Threads: any number
- * may read it at once.
+ *   gocore_etcd_instance_free. An instance of a listing or an event is const and borrowed from it.
+ * Threads: any number may read it at once.
  */
 typedef struct gocore_etcd_instance gocore_etcd_instance;
 
 /* The instances of a service, sorted by id.
  *
  * Ownership: the caller frees a listing that a call or gocore_etcd_instance_listing_clone returned with
- * gocore_etcd_instance_listing_free. A callback borrows the one that it receives. Threads: any number may read it at
- * once.
+ *   gocore_etcd_instance_listing_free. A callback borrows the one that it receives.
+ * Threads: any number may read it at once.
  */
 typedef struct gocore_etcd_instance_listing gocore_etcd_instance_listing;
 
 /* The last run of a job.
  *
- * Ownership: borrowed from its listing. Threads: any number may read it at once.
+ * Ownership: borrowed from its listing.
+ * Threads: any number may read it at once.
  */
 typedef struct gocore_etcd_job gocore_etcd_job;
 
 /* Jobs, sorted by name.
  *
- * Ownership: freed with gocore_etcd_job_listing_free. Threads: any number may read it at once.
+ * Ownership: freed with gocore_etcd_job_listing_free.
+ * Threads: any number may read it at once.
  */
 typedef struct gocore_etcd_job_listing gocore_etcd_job_listing;
 
 /* A key with its value, revisions and lease.
  *
- * Ownership: the caller frees an entry from gocore_etcd_kv_get with gocore_etcd_kv_entry_free. An entry of a listing,
- * a transaction's result or a watch's update is const and borrowed from it. Threads: any number may read it at once.
+ * Ownership: the caller frees an entry from gocore_etcd_kv_get with gocore_etcd_kv_entry_free. An entry of a listing, a
+ *   transaction's result or a watch's update is const and borrowed from it.
+ * Threads: any number may read it at once.
  */
 typedef struct gocore_etcd_kv_entry gocore_etcd_kv_entry;
 
 /* The result of reading a range.
  *
- * Ownership: freed with gocore_etcd_kv_listing_free. Threads: any number may read it at once.
+ * Ownership: freed with gocore_etcd_kv_listing_free.
+ * Threads: any number may read it at once.
  */
 typedef struct gocore_etcd_kv_listing gocore_etcd_kv_listing;
 
 /* One update of a watch.
  *
  * Ownership: borrowed for the callback that receives it. The caller frees one from gocore_etcd_kv_update_clone with
- * gocore_etcd_kv_update_free. Threads: any number may read it at once.
+ *   gocore_etcd_kv_update_free.
+ * Threads: any number may read it at once.
  */
 typedef struct gocore_etcd_kv_update gocore_etcd_kv_update;
 
 /* A local copy of a range of keys.
  *
- * Ownership: freed with gocore_etcd_kv_view_free; it keeps its client alive. Threads: any number at once.
+ * Ownership: freed with gocore_etcd_kv_view_free; it keeps its client alive.
+ * Threads: any number at once.
  */
 typedef struct gocore_etcd_kv_view gocore_etcd_kv_view;
 
 /* The leader of an election.
  *
- * Ownership: the caller frees a leader that a call or gocore_etcd_leader_clone returned with gocore_etcd_leader_free.
- * A callback borrows the one that it receives. Threads: any number may read it at once.
+ * Ownership: the caller frees a leader that a call or gocore_etcd_leader_clone returned with gocore_etcd_leader_free. A
+ *   callback borrows the one that it receives.
+ * Threads: any number may read it at once.
  */
 typedef struct gocore_etcd_leader gocore_etcd_leader;
 
 /* A leadership. It lives until it is resigned, freed or lost; the timeout of the call that won it does not matter.
  *
- * Ownership: freed with gocore_etcd_leadership_free; it keeps its client alive. Threads: any number at once.
+ * Ownership: freed with gocore_etcd_leadership_free; it keeps its client alive.
+ * Threads: any number at once.
  */
 typedef struct gocore_etcd_leadership gocore_etcd_leadership;
 
 /* A lease that is kept alive. It ends when it is released, freed or lost, or when its client is closed.
  *
- * Ownership: freed with gocore_etcd_lease_free; it keeps its client alive. Threads: any number at once.
+ * Ownership: freed with gocore_etcd_lease_free; it keeps its client alive.
+ * Threads: any number at once.
  */
 typedef struct gocore_etcd_lease gocore_etcd_lease;
 
 /* A lease as etcd knows it.
  *
- * Ownership: freed with gocore_etcd_lease_info_free. Threads: any number may read it at once.
+ * Ownership: freed with gocore_etcd_lease_info_free.
+ * Threads: any number may read it at once.
  */
 typedef struct gocore_etcd_lease_info gocore_etcd_lease_info;
 
 /* The ids of leases.
  *
- * Ownership: freed with gocore_etcd_lease_listing_free. Threads: any number may read it at once.
+ * Ownership: freed with gocore_etcd_lease_listing_free.
+ * Threads: any number may read it at once.
  */
 typedef struct gocore_etcd_lease_listing gocore_etcd_lease_listing;
 
 /* A held lock. It lives until it is unlocked, freed or lost; the timeout of the call that acquired it does not matter.
  *
- * Ownership: freed with gocore_etcd_lock_free; it keeps its client alive. Threads: any number at once.
+ * Ownership: freed with gocore_etcd_lock_free; it keeps its client alive.
+ * Threads: any number at once.
  */
 typedef struct gocore_etcd_lock gocore_etcd_lock;
 
 /* A log record.
  *
- * Ownership: borrowed for the callback that receives it. Threads: any.
+ * Ownership: borrowed for the callback that receives it.
+ * Threads: any.
  */
 typedef struct gocore_etcd_log_record gocore_etcd_log_record;
 
 /* The members of a cluster.
  *
- * Ownership: freed with gocore_etcd_member_listing_free. Threads: any number may read it at once.
+ * Ownership: freed with gocore_etcd_member_listing_free.
+ * Threads: any number may read it at once.
  */
 typedef struct gocore_etcd_member_listing gocore_etcd_member_listing;
 
 /* A published key. It stays in etcd until it is unpublished or freed, or its client is closed.
  *
- * Ownership: freed with gocore_etcd_publication_free; it keeps its client alive. Threads: any number at once.
+ * Ownership: freed with gocore_etcd_publication_free; it keeps its client alive.
+ * Threads: any number at once.
  */
 typedef struct gocore_etcd_publication gocore_etcd_publication;
 
 /* The response to a raw call.
  *
- * Ownership: freed with gocore_etcd_raw_response_free. Threads: any number may read it at once.
+ * Ownership: freed with gocore_etcd_raw_response_free.
+ * Threads: any number may read it at once.
  */
 typedef struct gocore_etcd_raw_response gocore_etcd_raw_response;
 
 /* A registered instance. It stays registered until it is deregistered or freed, or its client is closed.
  *
- * Ownership: freed with gocore_etcd_registration_free; it keeps its client alive. Threads: any number at once.
+ * Ownership: freed with gocore_etcd_registration_free; it keeps its client alive.
+ * Threads: any number at once.
  */
 typedef struct gocore_etcd_registration gocore_etcd_registration;
 
 /* A started run of a job. It holds the job's lock. If it is freed or lost before gocore_etcd_run_finish, it counts as
  * interrupted. Freeing it without a result logs a warning.
  *
- * Ownership: freed with gocore_etcd_run_free; it keeps its client alive. Threads: any number at once.
+ * Ownership: freed with gocore_etcd_run_free; it keeps its client alive.
+ * Threads: any number at once.
  */
 typedef struct gocore_etcd_run gocore_etcd_run;
 
 /* A call of one instance, whose result the view takes into account.
  *
- * Ownership: freed with gocore_etcd_service_call_free; it outlives its view. Threads: any number at once.
+ * Ownership: freed with gocore_etcd_service_call_free; it outlives its view.
+ * Threads: any number at once.
  */
 typedef struct gocore_etcd_service_call gocore_etcd_service_call;
 
 /* One event of a service.
  *
- * Ownership: borrowed for the callback that receives it. The caller frees one from gocore_etcd_service_event_clone
- * with gocore_etcd_service_event_free. Threads: any number may read it at once.
+ * Ownership: borrowed for the callback that receives it. The caller frees one from gocore_etcd_service_event_clone with
+ *   gocore_etcd_service_event_free.
+ * Threads: any number may read it at once.
  */
 typedef struct gocore_etcd_service_event gocore_etcd_service_event;
 
 /* The names of services, sorted.
  *
- * Ownership: freed with gocore_etcd_service_listing_free. Threads: any number may read it at once.
+ * Ownership: freed with gocore_etcd_service_listing_free.
+ * Threads: any number may read it at once.
  */
 typedef struct gocore_etcd_service_listing gocore_etcd_service_listing;
 
 /* A live list of the instances of a service.
  *
- * Ownership: freed with gocore_etcd_service_view_free; it keeps its client alive. Threads: any number at once.
+ * Ownership: freed with gocore_etcd_service_view_free; it keeps its client alive.
+ * Threads: any number at once.
  */
 typedef struct gocore_etcd_service_view gocore_etcd_service_view;
 
 /* A subscription to callbacks.
  *
- * Ownership: freed with gocore_etcd_subscription_free, also inside its own callback. Threads: any.
+ * Ownership: freed with gocore_etcd_subscription_free, also inside its own callback.
+ * Threads: any.
  */
 typedef struct gocore_etcd_subscription gocore_etcd_subscription;
 
 /* The result of a transaction.
  *
- * Ownership: the caller frees a result from gocore_etcd_kv_txn with gocore_etcd_txn_result_free. The result of a
- * nested transaction is const and borrowed from the outer one. Threads: any number may read it at once.
+ * Ownership: the caller frees a result from gocore_etcd_kv_txn with gocore_etcd_txn_result_free. The result of a nested
+ *   transaction is const and borrowed from the outer one.
+ * Threads: any number may read it at once.
  */
 typedef struct gocore_etcd_txn_result gocore_etcd_txn_result;
 
@@ -380,14 +435,16 @@ typedef struct gocore_etcd_txn_result gocore_etcd_txn_result;
 
 /* The version of the library that is loaded, such as "0.1.0".
  *
- * Ownership: the string belongs to the library and lives as long as the process. Threads: any. Errors: none. Since
- * 0.1.
+ * Ownership: the string belongs to the library and lives as long as the process.
+ * Threads: any.
+ * Errors: none. Since 0.1.
  */
 const char *gocore_etcd_version(void);
 
 /* The version of the binary interface of the loaded library, to be compared with GOCORE_ETCD_ABI_VERSION.
  *
- * Threads: any. Errors: none. Since 0.1.
+ * Threads: any.
+ * Errors: none. Since 0.1.
  */
 uint32_t gocore_etcd_abi_version(void);
 
@@ -452,53 +509,67 @@ typedef int32_t gocore_etcd_status;
 
 /* The kind of the failure, which is the status that the call returned.
  *
- * Ownership: borrows `error`; returns GOCORE_ETCD_STATUS_OK if it is NULL. Threads: any. Errors: none. Since 0.1.
+ * Ownership: borrows `error`; returns GOCORE_ETCD_STATUS_OK if it is NULL.
+ * Threads: any.
+ * Errors: none. Since 0.1.
  */
 gocore_etcd_status gocore_etcd_error_status(const gocore_etcd_error *error);
 
 /* A human-readable message, with the operation, the kind, the key and the cause. It never contains secrets.
  *
- * Ownership: a UTF-8 string that lives as long as `error`; NULL if `error` is NULL. Threads: any. Errors: none. Since
- * 0.1.
+ * Ownership: a UTF-8 string that lives as long as `error`; NULL if `error` is NULL.
+ * Threads: any.
+ * Errors: none. Since 0.1.
  */
 const char *gocore_etcd_error_message(const gocore_etcd_error *error);
 
 /* Whether the same call can succeed later without a change.
  *
- * Ownership: borrows `error`; returns false if it is NULL. Threads: any. Errors: none. Since 0.1.
+ * Ownership: borrows `error`; returns false if it is NULL.
+ * Threads: any.
+ * Errors: none. Since 0.1.
  */
 bool gocore_etcd_error_retryable(const gocore_etcd_error *error);
 
 /* Whether the request may have been applied, or may still be, although it failed. False means that it was not and will
  * not be.
  *
- * Ownership: borrows `error`; returns false if it is NULL. Threads: any. Errors: none. Since 0.1.
+ * Ownership: borrows `error`; returns false if it is NULL.
+ * Threads: any.
+ * Errors: none. Since 0.1.
  */
 bool gocore_etcd_error_maybe_applied(const gocore_etcd_error *error);
 
 /* For the COMPACTED error that ends a lossless watch: a revision at which a new watch can start. After a compaction it
  * is the oldest one that etcd still has, and after a restore the current one. 0 for all other errors.
  *
- * Ownership: borrows `error`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.4.
+ * Ownership: borrows `error`; returns 0 if it is NULL.
+ * Threads: any.
+ * Errors: none. Since 0.4.
  */
 int64_t gocore_etcd_error_compact_revision(const gocore_etcd_error *error);
 
 /* Copies an error, for a callback that wants to keep one that it borrows. Returns NULL for NULL.
  *
- * Ownership: the caller frees the result with gocore_etcd_error_free. Threads: any. Errors: none. Since 0.1.
+ * Ownership: the caller frees the result with gocore_etcd_error_free.
+ * Threads: any.
+ * Errors: none. Since 0.1.
  */
 gocore_etcd_error *gocore_etcd_error_clone(const gocore_etcd_error *error);
 
 /* Frees an error. Errors that a callback borrows must not be freed. NULL is allowed.
  *
- * Ownership: takes `error`. Threads: any. Errors: none. Since 0.1.
+ * Ownership: takes `error`.
+ * Threads: any.
+ * Errors: none. Since 0.1.
  */
 void gocore_etcd_error_free(gocore_etcd_error *error);
 
 /* The name of a status, such as "deadline exceeded". For an unknown number it is "unknown status".
  *
- * Ownership: the string belongs to the library and lives as long as the process. Threads: any. Errors: none. Since
- * 0.1.
+ * Ownership: the string belongs to the library and lives as long as the process.
+ * Threads: any.
+ * Errors: none. Since 0.1.
  */
 const char *gocore_etcd_status_text(int32_t status);
 
@@ -515,26 +586,33 @@ const char *gocore_etcd_status_text(int32_t status);
 
 /* Creates a token that is not cancelled.
  *
- * Ownership: the caller frees it. Threads: any. Errors: none. Since 0.1.
+ * Ownership: the caller frees it.
+ * Threads: any.
+ * Errors: none. Since 0.1.
  */
 gocore_etcd_cancel_token *gocore_etcd_cancel_token_new(void);
 
 /* Cancels every call that the token was or will be passed to. It cannot be reset. NULL is allowed.
  *
- * Ownership: borrows `token`. Threads: any. Errors: none; in a forked child, a token of the parent does nothing. Since
- * 0.1.
+ * Ownership: borrows `token`.
+ * Threads: any.
+ * Errors: none; in a forked child, a token of the parent does nothing. Since 0.1.
  */
 void gocore_etcd_cancel_token_cancel(gocore_etcd_cancel_token *token);
 
 /* Whether the token was cancelled.
  *
- * Ownership: borrows `token`; returns false if it is NULL. Threads: any. Errors: none. Since 0.1.
+ * Ownership: borrows `token`; returns false if it is NULL.
+ * Threads: any.
+ * Errors: none. Since 0.1.
  */
 bool gocore_etcd_cancel_token_is_cancelled(const gocore_etcd_cancel_token *token);
 
 /* Frees a token. The calls that it was passed to continue, and it can no longer cancel them. NULL is allowed.
  *
- * Ownership: takes `token`. Threads: any. Errors: none. Since 0.1.
+ * Ownership: takes `token`.
+ * Threads: any.
+ * Errors: none. Since 0.1.
  */
 void gocore_etcd_cancel_token_free(gocore_etcd_cancel_token *token);
 
@@ -655,10 +733,11 @@ typedef struct gocore_etcd_client_config {
  * `*client` is the client, or NULL on failure. With `lazy` in the configuration this returns at once, and connecting
  * continues in the background.
  *
- * Ownership: the caller frees `*client` and `*err`; `config` is only read during the call. Threads: any; blocks.
+ * Ownership: the caller frees `*client` and `*err`; `config` is only read during the call.
+ * Threads: any; blocks.
  * Errors: INVALID_ARGUMENT, with everything that is wrong with `config`; UNAUTHENTICATED; UNAVAILABLE if no endpoint
- * could be reached, with the last cause; DEADLINE_EXCEEDED; UNSUPPORTED if `config` uses an option that this version
- * of the library does not have. Since 0.1.
+ *   could be reached, with the last cause; DEADLINE_EXCEEDED; UNSUPPORTED if `config` uses an option that this version
+ *   of the library does not have. Since 0.1.
  */
 gocore_etcd_status gocore_etcd_client_connect(const gocore_etcd_client_config *config,
                                               gocore_etcd_client **client,
@@ -666,14 +745,17 @@ gocore_etcd_status gocore_etcd_client_connect(const gocore_etcd_client_config *c
 
 /* The prefix of all keys of this client.
  *
- * Ownership: a string that lives as long as `client`; NULL if `client` is NULL. Threads: any. Errors: none. Since 0.1.
+ * Ownership: a string that lives as long as `client`; NULL if `client` is NULL.
+ * Threads: any.
+ * Errors: none. Since 0.1.
  */
 const char *gocore_etcd_client_prefix(const gocore_etcd_client *client);
 
 /* Builds a key below the prefix from `parts`. Slashes around each part are trimmed, and empty parts are skipped.
  *
- * Ownership: the caller frees `*key` with gocore_etcd_string_free, and `*err`. Threads: any; never waits. Errors:
- * INVALID_ARGUMENT. Since 0.1.
+ * Ownership: the caller frees `*key` with gocore_etcd_string_free, and `*err`.
+ * Threads: any; never waits.
+ * Errors: INVALID_ARGUMENT. Since 0.1.
  */
 gocore_etcd_status gocore_etcd_client_key(const gocore_etcd_client *client,
                                           const char *const *parts,
@@ -684,8 +766,9 @@ gocore_etcd_status gocore_etcd_client_key(const gocore_etcd_client *client,
 /* The prefix of all keys below the key that gocore_etcd_client_key builds from the same parts, without that key
  * itself. For use with GOCORE_ETCD_SCOPE_PREFIX. It ends with a slash, so that `user/1` does not cover `user/10`.
  *
- * Ownership: the caller frees `*prefix` with gocore_etcd_string_free, and `*err`. Threads: any; never waits. Errors:
- * INVALID_ARGUMENT. Since 0.2.
+ * Ownership: the caller frees `*prefix` with gocore_etcd_string_free, and `*err`.
+ * Threads: any; never waits.
+ * Errors: INVALID_ARGUMENT. Since 0.2.
  */
 gocore_etcd_status gocore_etcd_client_below(const gocore_etcd_client *client,
                                             const char *const *parts,
@@ -695,8 +778,9 @@ gocore_etcd_status gocore_etcd_client_below(const gocore_etcd_client *client,
 
 /* Whether the client is connected to etcd, as `connected` of gocore_etcd_client_status_json. Sends no request.
  *
- * Ownership: borrows `client`; returns false if it is NULL. Threads: any; never waits. Errors: none; false in a forked
- * child. Since 0.3.
+ * Ownership: borrows `client`; returns false if it is NULL.
+ * Threads: any; never waits.
+ * Errors: none; false in a forked child. Since 0.3.
  */
 bool gocore_etcd_client_is_connected(const gocore_etcd_client *client);
 
@@ -705,8 +789,9 @@ bool gocore_etcd_client_is_connected(const gocore_etcd_client *client);
  * `instances`, `leases` and `watches` with `key`, `state` and `since`, and for watches `age_seconds`. Times are
  * seconds since 1970. Sends no request.
  *
- * Ownership: the caller frees `*json` with gocore_etcd_string_free, and `*err`. Threads: any; never waits. Errors:
- * INVALID_ARGUMENT. Since 0.2.
+ * Ownership: the caller frees `*json` with gocore_etcd_string_free, and `*err`.
+ * Threads: any; never waits.
+ * Errors: INVALID_ARGUMENT. Since 0.2.
  */
 gocore_etcd_status gocore_etcd_client_status_json(const gocore_etcd_client *client,
                                                   char **json,
@@ -715,8 +800,9 @@ gocore_etcd_status gocore_etcd_client_status_json(const gocore_etcd_client *clie
 /* The metrics of the client since it was created, in the text format of Prometheus (text/plain; version=0.0.4). Sends
  * no request.
  *
- * Ownership: the caller frees `*text` with gocore_etcd_string_free, and `*err`. Threads: any; never waits. Errors:
- * INVALID_ARGUMENT. Since 0.2.
+ * Ownership: the caller frees `*text` with gocore_etcd_string_free, and `*err`.
+ * Threads: any; never waits.
+ * Errors: INVALID_ARGUMENT. Since 0.2.
  */
 gocore_etcd_status gocore_etcd_client_metrics(const gocore_etcd_client *client,
                                               char **text,
@@ -726,8 +812,9 @@ gocore_etcd_status gocore_etcd_client_metrics(const gocore_etcd_client *client,
  * token. Call this before the password changes in etcd, or within half of the shortest TTL after that. Then locks,
  * leaderships and registered service instances stay.
  *
- * Ownership: `password` is copied; the caller frees `*err`. Threads: any; never waits. Errors: INVALID_ARGUMENT;
- * UNAUTHENTICATED if the client has no user; CLOSED. Since 0.3.
+ * Ownership: `password` is copied; the caller frees `*err`.
+ * Threads: any; never waits.
+ * Errors: INVALID_ARGUMENT; UNAUTHENTICATED if the client has no user; CLOSED. Since 0.3.
  */
 gocore_etcd_status gocore_etcd_client_set_password(const gocore_etcd_client *client,
                                                    const char *password,
@@ -747,10 +834,11 @@ gocore_etcd_status gocore_etcd_client_set_password(const gocore_etcd_client *cli
  * before the lease can expire; a warning then names the leadership. Stop all other work before this call: callbacks
  * for a loss do not run.
  *
- * Ownership: borrows `client`, which must still be freed; the caller frees `*err`. Threads: any; blocks. Errors:
- * INVALID_ARGUMENT; DEADLINE_EXCEEDED if not everything could be released in time, or if a callback still runs. In the
- * first case this has still waited for the callbacks, releasing continues in the background, and what is not
- * released ends with its TTL. Since 0.1.
+ * Ownership: borrows `client`, which must still be freed; the caller frees `*err`.
+ * Threads: any; blocks.
+ * Errors: INVALID_ARGUMENT; DEADLINE_EXCEEDED if not everything could be released in time, or if a callback still runs.
+ *   In the first case this has still waited for the callbacks, releasing continues in the background, and what is not
+ *   released ends with its TTL. Since 0.1.
  */
 gocore_etcd_status gocore_etcd_client_close(gocore_etcd_client *client,
                                             int64_t timeout_ms,
@@ -759,13 +847,17 @@ gocore_etcd_status gocore_etcd_client_close(gocore_etcd_client *client,
 /* Frees a client. Objects that were made with it keep it alive; when the last of them is freed, it closes in the
  * background. NULL is allowed.
  *
- * Ownership: takes `client`. Threads: any; never waits. Errors: none. Since 0.1.
+ * Ownership: takes `client`.
+ * Threads: any; never waits.
+ * Errors: none. Since 0.1.
  */
 void gocore_etcd_client_free(gocore_etcd_client *client);
 
 /* Frees a string that a function of this library returned to the caller. NULL is allowed.
  *
- * Ownership: takes `text`. Threads: any. Errors: none. Since 0.1.
+ * Ownership: takes `text`.
+ * Threads: any.
+ * Errors: none. Since 0.1.
  */
 void gocore_etcd_string_free(char *text);
 
@@ -793,15 +885,17 @@ typedef void (*gocore_etcd_user_free)(void *user_data);
  * client may lead by then. Changes that the callback has not received yet do not matter. False for every other
  * subscription, and for one that has ended.
  *
- * Ownership: borrows `subscription`; returns false if it is NULL. Threads: any; never waits. Errors: none; false in a
- * forked child. Since 0.2.
+ * Ownership: borrows `subscription`; returns false if it is NULL.
+ * Threads: any; never waits.
+ * Errors: none; false in a forked child. Since 0.2.
  */
 bool gocore_etcd_subscription_is_current(const gocore_etcd_subscription *subscription);
 
 /* Ends a subscription: no callback begins after this has returned. One that is running may finish. NULL is allowed.
  *
- * Ownership: borrows `subscription`, which must still be freed. Threads: any, also inside its own callback; never
- * waits. Errors: none; in a forked child it does nothing. Since 0.1.
+ * Ownership: borrows `subscription`, which must still be freed.
+ * Threads: any, also inside its own callback; never waits.
+ * Errors: none; in a forked child it does nothing. Since 0.1.
  */
 void gocore_etcd_subscription_cancel(gocore_etcd_subscription *subscription);
 
@@ -811,7 +905,8 @@ void gocore_etcd_subscription_cancel(gocore_etcd_subscription *subscription);
  * Returns true if this thread runs the callback of a subscription, the work function of gocore_etcd_election_run or
  * the callback of gocore_etcd_election_candidacy. Of a candidacy, only the callbacks end.
  *
- * Threads: any; never waits. Errors: none; false in a forked child. Since 0.2.
+ * Threads: any; never waits.
+ * Errors: none; false in a forked child. Since 0.2.
  */
 bool gocore_etcd_subscription_cancel_current(void);
 
@@ -820,11 +915,12 @@ bool gocore_etcd_subscription_cancel_current(void);
  *
  * `timeout_ms`: 0 and GOCORE_ETCD_WAIT_FOREVER mean no timeout.
  *
- * Ownership: borrows `subscription`, which must still be freed; the caller frees `*err`. Threads: any, but not inside
- * a callback or a `user_free`; blocks. Errors: INVALID_ARGUMENT; WRONG_CONTEXT inside a callback or a `user_free`,
- * where it does nothing (use gocore_etcd_subscription_cancel); DEADLINE_EXCEEDED if a callback still runs, but the
- * subscription is cancelled. The work function of gocore_etcd_election_run does not count as a callback here: it may
- * wait for subscriptions, but not for one that gocore_etcd_election_run returned, which is WRONG_CONTEXT. Since 0.1.
+ * Ownership: borrows `subscription`, which must still be freed; the caller frees `*err`.
+ * Threads: any, but not inside a callback or a `user_free`; blocks.
+ * Errors: INVALID_ARGUMENT; WRONG_CONTEXT inside a callback or a `user_free`, where it does nothing (use
+ *   gocore_etcd_subscription_cancel); DEADLINE_EXCEEDED if a callback still runs, but the subscription is cancelled.
+ *   The work function of gocore_etcd_election_run does not count as a callback here: it may wait for subscriptions, but
+ *   not for one that gocore_etcd_election_run returned, which is WRONG_CONTEXT. Since 0.1.
  */
 gocore_etcd_status gocore_etcd_subscription_cancel_wait(gocore_etcd_subscription *subscription,
                                                         int64_t timeout_ms,
@@ -832,8 +928,9 @@ gocore_etcd_status gocore_etcd_subscription_cancel_wait(gocore_etcd_subscription
 
 /* Ends a subscription as gocore_etcd_subscription_cancel does, and frees its handle. NULL is allowed.
  *
- * Ownership: takes `subscription`; `user_free` runs once no callback runs. Threads: any, also inside its own callback;
- * never waits. Errors: none; in a forked child it does nothing. Since 0.1.
+ * Ownership: takes `subscription`; `user_free` runs once no callback runs.
+ * Threads: any, also inside its own callback; never waits.
+ * Errors: none; in a forked child it does nothing. Since 0.1.
  */
 void gocore_etcd_subscription_free(gocore_etcd_subscription *subscription);
 
@@ -853,9 +950,11 @@ void gocore_etcd_subscription_free(gocore_etcd_subscription *subscription);
  * Closing the client does not end a call that waits. gocore_etcd_client_free does, and the remaining callbacks then
  * run on threads of the library.
  *
- * Ownership: borrows `client`; the caller frees `*err`. Threads: any, also several at once, and the callbacks of one
- * subscription still run one at a time; blocks for `timeout_ms`, and while the callbacks run. Errors:
- * INVALID_ARGUMENT; WRONG_CONTEXT if the client was connected without GOCORE_ETCD_CALLBACKS_DISPATCH. Since 0.1.
+ * Ownership: borrows `client`; the caller frees `*err`.
+ * Threads: any, also several at once, and the callbacks of one subscription still run one at a time; blocks for
+ *   `timeout_ms`, and while the callbacks run.
+ * Errors: INVALID_ARGUMENT; WRONG_CONTEXT if the client was connected without GOCORE_ETCD_CALLBACKS_DISPATCH. Since
+ *   0.1.
  */
 gocore_etcd_status gocore_etcd_client_dispatch(gocore_etcd_client *client,
                                                size_t max,
@@ -866,8 +965,10 @@ gocore_etcd_status gocore_etcd_client_dispatch(gocore_etcd_client *client,
 /* A file descriptor that is readable while callbacks are due, for poll, select or epoll. Never read from it or close
  * it. Edge-triggered polling works too: if gocore_etcd_client_dispatch leaves callbacks due, there is a new edge.
  *
- * Ownership: it belongs to the client and is closed with the last handle of it. -1 if `client` is NULL or was
- * connected without GOCORE_ETCD_CALLBACKS_DISPATCH. Threads: any. Errors: none. Since 0.1.
+ * Ownership: it belongs to the client and is closed with the last handle of it. -1 if `client` is NULL or was connected
+ *   without GOCORE_ETCD_CALLBACKS_DISPATCH.
+ * Threads: any.
+ * Errors: none. Since 0.1.
  */
 int32_t gocore_etcd_client_dispatch_fd(const gocore_etcd_client *client);
 
@@ -885,9 +986,10 @@ int32_t gocore_etcd_client_dispatch_fd(const gocore_etcd_client *client);
  * CLOSED.
  *
  * Ownership: borrows `client`, which the caller must still free and may free at once; the callback owns its error;
- * `user_data` is freed by `user_free` after the callback, or before this returns an error; the caller frees `*err`.
- * Threads: any; never waits. Errors: INVALID_ARGUMENT; RESOURCE_EXHAUSTED if the system provides no thread. After an
- * error the callback never runs. Since 0.2.
+ *   `user_data` is freed by `user_free` after the callback, or before this returns an error; the caller frees `*err`.
+ * Threads: any; never waits.
+ * Errors: INVALID_ARGUMENT; RESOURCE_EXHAUSTED if the system provides no thread. After an error the callback never
+ *   runs. Since 0.2.
  */
 gocore_etcd_status gocore_etcd_client_close_async(gocore_etcd_client *client,
                                                   int64_t timeout_ms,
@@ -908,8 +1010,9 @@ gocore_etcd_status gocore_etcd_client_close_async(gocore_etcd_client *client,
  * Inside a callback it only does what gocore_etcd_client_close does there: it neither waits for callbacks nor runs
  * any.
  *
- * Ownership: borrows `client`, which must still be freed; the caller frees `*err`. Threads: any; blocks. Errors: those
- * of gocore_etcd_client_close. Since 0.2.
+ * Ownership: borrows `client`, which must still be freed; the caller frees `*err`.
+ * Threads: any; blocks.
+ * Errors: those of gocore_etcd_client_close. Since 0.2.
  */
 gocore_etcd_status gocore_etcd_client_finish(gocore_etcd_client *client,
                                              int64_t timeout_ms,
@@ -946,8 +1049,9 @@ typedef void (*gocore_etcd_log_callback)(void *user_data, const gocore_etcd_log_
  *
  * Ownership: the caller frees `*subscription` (which ends it) and `*err`; `user_data` is freed by `user_free`.
  * Threads: any; never waits. The callback runs on a thread of the library, also if the application runs its clients'
- * callbacks in its own event loop. Errors: INVALID_ARGUMENT; RESOURCE_EXHAUSTED if the system provides no thread.
- * After an error the callback never runs. Since 0.1.
+ *   callbacks in its own event loop.
+ * Errors: INVALID_ARGUMENT; RESOURCE_EXHAUSTED if the system provides no thread. After an error the callback never
+ *   runs. Since 0.1.
  */
 gocore_etcd_status gocore_etcd_log_subscribe(int32_t level,
                                              gocore_etcd_log_callback callback,
@@ -962,33 +1066,42 @@ gocore_etcd_status gocore_etcd_log_subscribe(int32_t level,
  * `level`: one of GOCORE_ETCD_LOG_…. `message`: bytes that are not UTF-8 are replaced. If `message` is NULL or `level`
  * is invalid, nothing is written and the result is false.
  *
- * Ownership: `message` is only read during the call. Threads: any; never waits. Errors: none; false in a forked child.
- * Since 0.1.
+ * Ownership: `message` is only read during the call.
+ * Threads: any; never waits.
+ * Errors: none; false in a forked child. Since 0.1.
  */
 bool gocore_etcd_log_write(int32_t level,
                            const char *message);
 
 /* The level: one of GOCORE_ETCD_LOG_….
  *
- * Ownership: borrows `record`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.1.
+ * Ownership: borrows `record`; returns 0 if it is NULL.
+ * Threads: any.
+ * Errors: none. Since 0.1.
  */
 int32_t gocore_etcd_log_record_level(const gocore_etcd_log_record *record);
 
 /* The part of the library that wrote the record.
  *
- * Ownership: a string that lives as long as `record`; NULL if `record` is NULL. Threads: any. Errors: none. Since 0.1.
+ * Ownership: a string that lives as long as `record`; NULL if `record` is NULL.
+ * Threads: any.
+ * Errors: none. Since 0.1.
  */
 const char *gocore_etcd_log_record_target(const gocore_etcd_log_record *record);
 
 /* The message: a sentence, followed by its details as "name=value".
  *
- * Ownership: a string that lives as long as `record`; NULL if `record` is NULL. Threads: any. Errors: none. Since 0.1.
+ * Ownership: a string that lives as long as `record`; NULL if `record` is NULL.
+ * Threads: any.
+ * Errors: none. Since 0.1.
  */
 const char *gocore_etcd_log_record_message(const gocore_etcd_log_record *record);
 
 /* How many records were dropped before this one, because the callback was too slow.
  *
- * Ownership: borrows `record`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.1.
+ * Ownership: borrows `record`; returns 0 if it is NULL.
+ * Threads: any.
+ * Errors: none. Since 0.1.
  */
 uint64_t gocore_etcd_log_record_dropped(const gocore_etcd_log_record *record);
 
@@ -1001,82 +1114,108 @@ uint64_t gocore_etcd_log_record_dropped(const gocore_etcd_log_record *record);
 
 /* The key. `*len` (which may be NULL) is its length. Not NUL-terminated.
  *
- * Ownership: bytes that live as long as `entry`; NULL and 0 if `entry` is NULL. Threads: any. Errors: none. Since 0.1.
+ * Ownership: bytes that live as long as `entry`; NULL and 0 if `entry` is NULL.
+ * Threads: any.
+ * Errors: none. Since 0.1.
  */
 const uint8_t *gocore_etcd_kv_entry_key(const gocore_etcd_kv_entry *entry,
                                         size_t *len);
 
 /* The value. `*len` (which may be NULL) is its length. Not NUL-terminated.
  *
- * Ownership: bytes that live as long as `entry`; NULL and 0 if `entry` is NULL. Threads: any. Errors: none. Since 0.1.
+ * Ownership: bytes that live as long as `entry`; NULL and 0 if `entry` is NULL.
+ * Threads: any.
+ * Errors: none. Since 0.1.
  */
 const uint8_t *gocore_etcd_kv_entry_value(const gocore_etcd_kv_entry *entry,
                                           size_t *len);
 
 /* The revision at which the key was last created.
  *
- * Ownership: borrows `entry`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.1.
+ * Ownership: borrows `entry`; returns 0 if it is NULL.
+ * Threads: any.
+ * Errors: none. Since 0.1.
  */
 int64_t gocore_etcd_kv_entry_create_revision(const gocore_etcd_kv_entry *entry);
 
 /* The revision of the key's last change.
  *
- * Ownership: borrows `entry`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.1.
+ * Ownership: borrows `entry`; returns 0 if it is NULL.
+ * Threads: any.
+ * Errors: none. Since 0.1.
  */
 int64_t gocore_etcd_kv_entry_mod_revision(const gocore_etcd_kv_entry *entry);
 
 /* How often the key was put since its creation, including the creation.
  *
- * Ownership: borrows `entry`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.1.
+ * Ownership: borrows `entry`; returns 0 if it is NULL.
+ * Threads: any.
+ * Errors: none. Since 0.1.
  */
 int64_t gocore_etcd_kv_entry_version(const gocore_etcd_kv_entry *entry);
 
 /* The id of the key's lease. 0 if it has none.
  *
- * Ownership: borrows `entry`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.1.
+ * Ownership: borrows `entry`; returns 0 if it is NULL.
+ * Threads: any.
+ * Errors: none. Since 0.1.
  */
 int64_t gocore_etcd_kv_entry_lease(const gocore_etcd_kv_entry *entry);
 
 /* Frees an entry from gocore_etcd_kv_get. NULL is allowed.
  *
- * Ownership: takes `entry`. Threads: any. Errors: none. Since 0.1.
+ * Ownership: takes `entry`.
+ * Threads: any.
+ * Errors: none. Since 0.1.
  */
 void gocore_etcd_kv_entry_free(gocore_etcd_kv_entry *entry);
 
 /* The number of entries in the listing.
  *
- * Ownership: borrows `listing`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.1.
+ * Ownership: borrows `listing`; returns 0 if it is NULL.
+ * Threads: any.
+ * Errors: none. Since 0.1.
  */
 size_t gocore_etcd_kv_listing_len(const gocore_etcd_kv_listing *listing);
 
 /* The entry at `index`, or NULL beyond the last.
  *
- * Ownership: borrowed from `listing`; NULL if `listing` is NULL. Threads: any. Errors: none. Since 0.1.
+ * Ownership: borrowed from `listing`; NULL if `listing` is NULL.
+ * Threads: any.
+ * Errors: none. Since 0.1.
  */
 const gocore_etcd_kv_entry *gocore_etcd_kv_listing_entry(const gocore_etcd_kv_listing *listing,
                                                                 size_t index);
 
 /* The number of keys in the range, regardless of the limit.
  *
- * Ownership: borrows `listing`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.1.
+ * Ownership: borrows `listing`; returns 0 if it is NULL.
+ * Threads: any.
+ * Errors: none. Since 0.1.
  */
 uint64_t gocore_etcd_kv_listing_count(const gocore_etcd_kv_listing *listing);
 
 /* Whether there are more keys than the limit allowed.
  *
- * Ownership: borrows `listing`; returns false if it is NULL. Threads: any. Errors: none. Since 0.1.
+ * Ownership: borrows `listing`; returns false if it is NULL.
+ * Threads: any.
+ * Errors: none. Since 0.1.
  */
 bool gocore_etcd_kv_listing_more(const gocore_etcd_kv_listing *listing);
 
 /* The revision of the store at the time of the read.
  *
- * Ownership: borrows `listing`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.1.
+ * Ownership: borrows `listing`; returns 0 if it is NULL.
+ * Threads: any.
+ * Errors: none. Since 0.1.
  */
 int64_t gocore_etcd_kv_listing_revision(const gocore_etcd_kv_listing *listing);
 
 /* Frees a listing and its entries. NULL is allowed.
  *
- * Ownership: takes `listing`. Threads: any. Errors: none. Since 0.1.
+ * Ownership: takes `listing`.
+ * Threads: any.
+ * Errors: none. Since 0.1.
  */
 void gocore_etcd_kv_listing_free(gocore_etcd_kv_listing *listing);
 
@@ -1237,9 +1376,10 @@ typedef struct gocore_etcd_get_options {
  * `options` may be NULL. `timeout_ms`: 0 is the client's request timeout. Cost: one request, no proposal. Threads that
  * read at the same time, without a revision, may share one request.
  *
- * Ownership: the caller frees `*entry` and `*err`. Threads: any; blocks. Errors: INVALID_ARGUMENT; UNAVAILABLE,
- * DEADLINE_EXCEEDED if etcd is unavailable; COMPACTED if the requested revision was compacted; PERMISSION_DENIED;
- * CLOSED. Since 0.1.
+ * Ownership: the caller frees `*entry` and `*err`.
+ * Threads: any; blocks.
+ * Errors: INVALID_ARGUMENT; UNAVAILABLE, DEADLINE_EXCEEDED if etcd is unavailable; COMPACTED if the requested revision
+ *   was compacted; PERMISSION_DENIED; CLOSED. Since 0.1.
  */
 gocore_etcd_status gocore_etcd_kv_get(gocore_etcd_client *client,
                                       const void *key,
@@ -1254,8 +1394,9 @@ gocore_etcd_status gocore_etcd_kv_get(gocore_etcd_client *client,
  * `options` may be NULL: then it is this one key. `timeout_ms`: 0 is the client's request timeout. Read a result of
  * many megabytes in pages: with a `limit`, and then with gocore_etcd_kv_next_page.
  *
- * Ownership: the caller frees `*listing` and `*err`. Threads: any; blocks. Errors: as for gocore_etcd_kv_get. Since
- * 0.1.
+ * Ownership: the caller frees `*listing` and `*err`.
+ * Threads: any; blocks.
+ * Errors: as for gocore_etcd_kv_get. Since 0.1.
  */
 gocore_etcd_status gocore_etcd_kv_list(gocore_etcd_client *client,
                                        const void *key,
@@ -1269,9 +1410,11 @@ gocore_etcd_status gocore_etcd_kv_list(gocore_etcd_client *client,
  *
  * `options` may be NULL. `timeout_ms`: 0 is the client's request timeout.
  *
- * Ownership: the caller frees `*err`. Threads: any; blocks. Errors: INVALID_ARGUMENT; NOT_FOUND if the lease does not
- * exist; UNAVAILABLE, DEADLINE_EXCEEDED if etcd is unavailable: gocore_etcd_error_maybe_applied says whether the key
- * may have been written; RESOURCE_EXHAUSTED; PERMISSION_DENIED; CLOSED. Since 0.1.
+ * Ownership: the caller frees `*err`.
+ * Threads: any; blocks.
+ * Errors: INVALID_ARGUMENT; NOT_FOUND if the lease does not exist; UNAVAILABLE, DEADLINE_EXCEEDED if etcd is
+ *   unavailable: gocore_etcd_error_maybe_applied says whether the key may have been written; RESOURCE_EXHAUSTED;
+ *   PERMISSION_DENIED; CLOSED. Since 0.1.
  */
 gocore_etcd_status gocore_etcd_kv_put(gocore_etcd_client *client,
                                       const void *key,
@@ -1289,8 +1432,9 @@ gocore_etcd_status gocore_etcd_kv_put(gocore_etcd_client *client,
  * `options` may be NULL: then it is this one key. Only its fields `scope` and `end` can be used for deleting.
  * `timeout_ms`: 0 is the client's request timeout.
  *
- * Ownership: the caller frees `*err`. Threads: any; blocks. Errors: as for gocore_etcd_kv_put. It is not an error if
- * there was nothing to delete. Since 0.1.
+ * Ownership: the caller frees `*err`.
+ * Threads: any; blocks.
+ * Errors: as for gocore_etcd_kv_put. It is not an error if there was nothing to delete. Since 0.1.
  */
 gocore_etcd_status gocore_etcd_kv_delete(gocore_etcd_client *client,
                                          const void *key,
@@ -1443,10 +1587,12 @@ typedef struct gocore_etcd_txn {
  *
  * `timeout_ms`: 0 is the client's request timeout.
  *
- * Ownership: the caller frees `*result` and `*err`; `txn` is only read during the call. Threads: any; blocks. Errors:
- * INVALID_ARGUMENT; LOST if a lock or leadership among the conditions is no longer held, and `txn` has neither other
- * conditions nor `else_ops`; UNAVAILABLE, DEADLINE_EXCEEDED if etcd is unavailable: gocore_etcd_error_maybe_applied
- * says whether the transaction may have been applied; RESOURCE_EXHAUSTED; PERMISSION_DENIED; CLOSED. Since 0.1.
+ * Ownership: the caller frees `*result` and `*err`; `txn` is only read during the call.
+ * Threads: any; blocks.
+ * Errors: INVALID_ARGUMENT; LOST if a lock or leadership among the conditions is no longer held, and `txn` has neither
+ *   other conditions nor `else_ops`; UNAVAILABLE, DEADLINE_EXCEEDED if etcd is unavailable:
+ *   gocore_etcd_error_maybe_applied says whether the transaction may have been applied; RESOURCE_EXHAUSTED;
+ *   PERMISSION_DENIED; CLOSED. Since 0.1.
  */
 gocore_etcd_status gocore_etcd_kv_txn(gocore_etcd_client *client,
                                       const gocore_etcd_txn *txn,
@@ -1462,39 +1608,51 @@ gocore_etcd_status gocore_etcd_kv_txn(gocore_etcd_client *client,
 
 /* Whether all conditions held. If so, the results are those of `then_ops`, otherwise those of `else_ops`.
  *
- * Ownership: borrows `result`; returns false if it is NULL. Threads: any. Errors: none. Since 0.1.
+ * Ownership: borrows `result`; returns false if it is NULL.
+ * Threads: any.
+ * Errors: none. Since 0.1.
  */
 bool gocore_etcd_txn_result_succeeded(const gocore_etcd_txn_result *result);
 
 /* The revision of the transaction. 0 for a nested one.
  *
- * Ownership: borrows `result`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.1.
+ * Ownership: borrows `result`; returns 0 if it is NULL.
+ * Threads: any.
+ * Errors: none. Since 0.1.
  */
 int64_t gocore_etcd_txn_result_revision(const gocore_etcd_txn_result *result);
 
 /* The number of operations that were run.
  *
- * Ownership: borrows `result`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.1.
+ * Ownership: borrows `result`; returns 0 if it is NULL.
+ * Threads: any.
+ * Errors: none. Since 0.1.
  */
 size_t gocore_etcd_txn_result_len(const gocore_etcd_txn_result *result);
 
 /* The kind of operation `index`: one of GOCORE_ETCD_OP_…. 0 beyond the last.
  *
- * Ownership: borrows `result`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.1.
+ * Ownership: borrows `result`; returns 0 if it is NULL.
+ * Threads: any.
+ * Errors: none. Since 0.1.
  */
 int32_t gocore_etcd_txn_result_kind(const gocore_etcd_txn_result *result, size_t index);
 
 /* The number of entries that operation `index` read: those of a get, or the previous ones of an operation that asks
  * for them. 0 for any other kind of operation.
  *
- * Ownership: borrows `result`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.1.
+ * Ownership: borrows `result`; returns 0 if it is NULL.
+ * Threads: any.
+ * Errors: none. Since 0.1.
  */
 size_t gocore_etcd_txn_result_entries_len(const gocore_etcd_txn_result *result,
                                           size_t index);
 
 /* Entry number `entry` of those that operation `index` read, or NULL if there is none.
  *
- * Ownership: borrowed from `result`; NULL if `result` is NULL. Threads: any. Errors: none. Since 0.1.
+ * Ownership: borrowed from `result`; NULL if `result` is NULL.
+ * Threads: any.
+ * Errors: none. Since 0.1.
  */
 const gocore_etcd_kv_entry *gocore_etcd_txn_result_entry(const gocore_etcd_txn_result *result,
                                                                 size_t index,
@@ -1502,20 +1660,26 @@ const gocore_etcd_kv_entry *gocore_etcd_txn_result_entry(const gocore_etcd_txn_r
 
 /* The number of keys that operation `index` deleted. 0 for any other kind of operation.
  *
- * Ownership: borrows `result`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.1.
+ * Ownership: borrows `result`; returns 0 if it is NULL.
+ * Threads: any.
+ * Errors: none. Since 0.1.
  */
 uint64_t gocore_etcd_txn_result_deleted(const gocore_etcd_txn_result *result, size_t index);
 
 /* The result of the nested transaction that operation `index` ran, or NULL for any other kind of operation.
  *
- * Ownership: borrowed from `result`; NULL if `result` is NULL. Threads: any. Errors: none. Since 0.1.
+ * Ownership: borrowed from `result`; NULL if `result` is NULL.
+ * Threads: any.
+ * Errors: none. Since 0.1.
  */
 const gocore_etcd_txn_result *gocore_etcd_txn_result_txn(const gocore_etcd_txn_result *result,
                                                                 size_t index);
 
 /* Frees a result and everything in it. NULL is allowed.
  *
- * Ownership: takes `result`. Threads: any. Errors: none. Since 0.1.
+ * Ownership: takes `result`.
+ * Threads: any.
+ * Errors: none. Since 0.1.
  */
 void gocore_etcd_txn_result_free(gocore_etcd_txn_result *result);
 
@@ -1571,9 +1735,10 @@ typedef void (*gocore_etcd_kv_txn_callback)(void *user_data,
  * the client is closed meanwhile, CLOSED. The client's handle may be freed while the request is in flight.
  *
  * Ownership: the callback owns its entry and error; `user_data` is freed by `user_free` after the callback, or before
- * this returns an error; the caller frees `*err`. Threads: any; never waits. Errors: INVALID_ARGUMENT; CLOSED if the
- * client is already closed; RESOURCE_EXHAUSTED if the system provides no thread. After an error the callback never
- * runs. Since 0.2.
+ *   this returns an error; the caller frees `*err`.
+ * Threads: any; never waits.
+ * Errors: INVALID_ARGUMENT; CLOSED if the client is already closed; RESOURCE_EXHAUSTED if the system provides no
+ *   thread. After an error the callback never runs. Since 0.2.
  */
 gocore_etcd_status gocore_etcd_kv_get_async(gocore_etcd_client *client,
                                             const void *key,
@@ -1589,9 +1754,10 @@ gocore_etcd_status gocore_etcd_kv_get_async(gocore_etcd_client *client,
  *
  * The other parameters are those of gocore_etcd_kv_list. Timeout and closing are as for gocore_etcd_kv_get_async.
  *
- * Ownership: the callback owns its listing and error; `user_data` is freed by `user_free` after the callback, or
- * before this returns an error; the caller frees `*err`. Threads: any; never waits. Errors: those of
- * gocore_etcd_kv_get_async. Since 0.2.
+ * Ownership: the callback owns its listing and error; `user_data` is freed by `user_free` after the callback, or before
+ *   this returns an error; the caller frees `*err`.
+ * Threads: any; never waits.
+ * Errors: those of gocore_etcd_kv_get_async. Since 0.2.
  */
 gocore_etcd_status gocore_etcd_kv_list_async(gocore_etcd_client *client,
                                              const void *key,
@@ -1611,8 +1777,9 @@ gocore_etcd_status gocore_etcd_kv_list_async(gocore_etcd_client *client,
  * previous one.
  *
  * Ownership: key and value are copied; the callback owns its error; `user_data` is freed by `user_free` after the
- * callback, or before this returns an error; the caller frees `*err`. Threads: any; never waits. Errors: those of
- * gocore_etcd_kv_get_async. Since 0.2.
+ *   callback, or before this returns an error; the caller frees `*err`.
+ * Threads: any; never waits.
+ * Errors: those of gocore_etcd_kv_get_async. Since 0.2.
  */
 gocore_etcd_status gocore_etcd_kv_put_async(gocore_etcd_client *client,
                                             const void *key,
@@ -1632,8 +1799,9 @@ gocore_etcd_status gocore_etcd_kv_put_async(gocore_etcd_client *client,
  * The other parameters are those of gocore_etcd_kv_delete. Timeout and closing are as for gocore_etcd_kv_put_async.
  *
  * Ownership: the callback owns its error; `user_data` is freed by `user_free` after the callback, or before this
- * returns an error; the caller frees `*err`. Threads: any; never waits. Errors: those of gocore_etcd_kv_get_async.
- * Since 0.2.
+ *   returns an error; the caller frees `*err`.
+ * Threads: any; never waits.
+ * Errors: those of gocore_etcd_kv_get_async. Since 0.2.
  */
 gocore_etcd_status gocore_etcd_kv_delete_async(gocore_etcd_client *client,
                                                const void *key,
@@ -1650,7 +1818,8 @@ gocore_etcd_status gocore_etcd_kv_delete_async(gocore_etcd_client *client,
  * The other parameters are those of gocore_etcd_kv_txn. Timeout and closing are as for gocore_etcd_kv_put_async.
  *
  * Ownership: `txn` is only read during the call; the callback owns its result and error; `user_data` is freed by
- * `user_free` after the callback, or before this returns an error; the caller frees `*err`. Threads: any; never waits.
+ *   `user_free` after the callback, or before this returns an error; the caller frees `*err`.
+ * Threads: any; never waits.
  * Errors: those of gocore_etcd_kv_get_async. Since 0.2.
  */
 gocore_etcd_status gocore_etcd_kv_txn_async(gocore_etcd_client *client,
@@ -1674,9 +1843,10 @@ gocore_etcd_status gocore_etcd_kv_txn_async(gocore_etcd_client *client,
  * All pages show the store at the revision of the first one. `timeout_ms`: 0 is the client's request timeout. Cost:
  * one request, no proposal.
  *
- * Ownership: borrows `page`; the caller frees `*next` and `*err`. Threads: any; blocks. Errors: as for
- * gocore_etcd_kv_get; COMPACTED if the revision of the first page was compacted meanwhile; INVALID_ARGUMENT also if
- * `page` is not sorted by key, because etcd can only continue after a key. Since 0.2.
+ * Ownership: borrows `page`; the caller frees `*next` and `*err`.
+ * Threads: any; blocks.
+ * Errors: as for gocore_etcd_kv_get; COMPACTED if the revision of the first page was compacted meanwhile;
+ *   INVALID_ARGUMENT also if `page` is not sorted by key, because etcd can only continue after a key. Since 0.2.
  */
 gocore_etcd_status gocore_etcd_kv_next_page(gocore_etcd_client *client,
                                             const gocore_etcd_kv_listing *page,
@@ -1690,7 +1860,8 @@ gocore_etcd_status gocore_etcd_kv_next_page(gocore_etcd_client *client,
  * The other parameters are those of gocore_etcd_kv_next_page. Timeout and closing are as for gocore_etcd_kv_get_async.
  *
  * Ownership: `page` is only read during the call; the callback owns its listing and error; `user_data` is freed by
- * `user_free` after the callback, or before this returns an error; the caller frees `*err`. Threads: any; never waits.
+ *   `user_free` after the callback, or before this returns an error; the caller frees `*err`.
+ * Threads: any; never waits.
  * Errors: those of gocore_etcd_kv_get_async. Since 0.2.
  */
 gocore_etcd_status gocore_etcd_kv_next_page_async(gocore_etcd_client *client,
@@ -1722,8 +1893,10 @@ typedef void (*gocore_etcd_kv_put_with_prev_callback)(void *user_data,
  *
  * `options` may be NULL. `timeout_ms`: 0 is the client's request timeout. Cost: one request, one proposal.
  *
- * Ownership: the caller frees `*prev_kv` and `*err`. Threads: any; blocks. Errors: as for gocore_etcd_kv_put;
- * PERMISSION_DENIED also if the user may write the key but not read it: nothing is written then. Since 0.2.
+ * Ownership: the caller frees `*prev_kv` and `*err`.
+ * Threads: any; blocks.
+ * Errors: as for gocore_etcd_kv_put; PERMISSION_DENIED also if the user may write the key but not read it: nothing is
+ *   written then. Since 0.2.
  */
 gocore_etcd_status gocore_etcd_kv_put_with_prev(gocore_etcd_client *client,
                                                 const void *key,
@@ -1742,9 +1915,10 @@ gocore_etcd_status gocore_etcd_kv_put_with_prev(gocore_etcd_client *client,
  * The other parameters are those of gocore_etcd_kv_put_with_prev. Timeout and closing are as for
  * gocore_etcd_kv_put_async.
  *
- * Ownership: key and value are copied; the callback owns its entry and error; `user_data` is freed by `user_free`
- * after the callback, or before this returns an error; the caller frees `*err`. Threads: any; never waits. Errors:
- * those of gocore_etcd_kv_get_async. Since 0.2.
+ * Ownership: key and value are copied; the callback owns its entry and error; `user_data` is freed by `user_free` after
+ *   the callback, or before this returns an error; the caller frees `*err`.
+ * Threads: any; never waits.
+ * Errors: those of gocore_etcd_kv_get_async. Since 0.2.
  */
 gocore_etcd_status gocore_etcd_kv_put_with_prev_async(gocore_etcd_client *client,
                                                       const void *key,
@@ -1764,8 +1938,10 @@ gocore_etcd_status gocore_etcd_kv_put_with_prev_async(gocore_etcd_client *client
  * `options` may be NULL, and is as for gocore_etcd_kv_delete. `timeout_ms`: 0 is the client's request timeout. Cost:
  * one request, one proposal.
  *
- * Ownership: the caller frees `*deleted` and `*err`. Threads: any; blocks. Errors: as for gocore_etcd_kv_delete;
- * PERMISSION_DENIED also if the user may write the keys but not read them: nothing is deleted then. Since 0.2.
+ * Ownership: the caller frees `*deleted` and `*err`.
+ * Threads: any; blocks.
+ * Errors: as for gocore_etcd_kv_delete; PERMISSION_DENIED also if the user may write the keys but not read them:
+ *   nothing is deleted then. Since 0.2.
  */
 gocore_etcd_status gocore_etcd_kv_delete_with_prev(gocore_etcd_client *client,
                                                    const void *key,
@@ -1781,9 +1957,10 @@ gocore_etcd_status gocore_etcd_kv_delete_with_prev(gocore_etcd_client *client,
  * The other parameters are those of gocore_etcd_kv_delete_with_prev. Timeout and closing are as for
  * gocore_etcd_kv_put_async.
  *
- * Ownership: the callback owns its listing and error; `user_data` is freed by `user_free` after the callback, or
- * before this returns an error; the caller frees `*err`. Threads: any; never waits. Errors: those of
- * gocore_etcd_kv_get_async. Since 0.2.
+ * Ownership: the callback owns its listing and error; `user_data` is freed by `user_free` after the callback, or before
+ *   this returns an error; the caller frees `*err`.
+ * Threads: any; never waits.
+ * Errors: those of gocore_etcd_kv_get_async. Since 0.2.
  */
 gocore_etcd_status gocore_etcd_kv_delete_with_prev_async(gocore_etcd_client *client,
                                                          const void *key,
@@ -1801,8 +1978,9 @@ gocore_etcd_status gocore_etcd_kv_delete_with_prev_async(gocore_etcd_client *cli
  * `options` may be NULL, and is as for gocore_etcd_kv_delete. `timeout_ms`: 0 is the client's request timeout. Cost:
  * one request, one proposal.
  *
- * Ownership: the caller frees `*deleted` and `*err`. Threads: any; blocks. Errors: as for gocore_etcd_kv_delete.
- * Since 0.4.
+ * Ownership: the caller frees `*deleted` and `*err`.
+ * Threads: any; blocks.
+ * Errors: as for gocore_etcd_kv_delete. Since 0.4.
  */
 gocore_etcd_status gocore_etcd_kv_delete_with_revision(gocore_etcd_client *client,
                                                        const void *key,
@@ -1818,9 +1996,10 @@ gocore_etcd_status gocore_etcd_kv_delete_with_revision(gocore_etcd_client *clien
  * The other parameters are those of gocore_etcd_kv_delete_with_revision. Timeout and closing are as for
  * gocore_etcd_kv_put_async.
  *
- * Ownership: the callback owns its listing and error; `user_data` is freed by `user_free` after the callback, or
- * before this returns an error; the caller frees `*err`. Threads: any; never waits. Errors: those of
- * gocore_etcd_kv_get_async. Since 0.4.
+ * Ownership: the callback owns its listing and error; `user_data` is freed by `user_free` after the callback, or before
+ *   this returns an error; the caller frees `*err`.
+ * Threads: any; never waits.
+ * Errors: those of gocore_etcd_kv_get_async. Since 0.4.
  */
 gocore_etcd_status gocore_etcd_kv_delete_with_revision_async(gocore_etcd_client *client,
                                                              const void *key,
@@ -1876,8 +2055,9 @@ typedef void (*gocore_etcd_kv_watch_callback)(void *user_data, const gocore_etcd
  * others share. Changes cost no request.
  *
  * Ownership: the caller frees `*subscription` (which ends it) and `*err`; `user_data` is freed by `user_free`.
- * Threads: any; never waits, except with `no_snapshot`. Errors: INVALID_ARGUMENT; CLOSED; RESOURCE_EXHAUSTED if the
- * system provides no thread. After an error the callback never runs. Since 0.1.
+ * Threads: any; never waits, except with `no_snapshot`.
+ * Errors: INVALID_ARGUMENT; CLOSED; RESOURCE_EXHAUSTED if the system provides no thread. After an error the callback
+ *   never runs. Since 0.1.
  */
 gocore_etcd_status gocore_etcd_kv_watch(gocore_etcd_client *client,
                                         const void *key,
@@ -1917,7 +2097,9 @@ gocore_etcd_status gocore_etcd_kv_watch(gocore_etcd_client *client,
 
 /* The kind of the update: GOCORE_ETCD_UPDATE_SNAPSHOT, _CHANGES, _CONNECTED or _PROBLEM.
  *
- * Ownership: borrows `update`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.1.
+ * Ownership: borrows `update`; returns 0 if it is NULL.
+ * Threads: any.
+ * Errors: none. Since 0.1.
  */
 int32_t gocore_etcd_kv_update_kind(const gocore_etcd_kv_update *update);
 
@@ -1927,45 +2109,59 @@ int32_t gocore_etcd_kv_update_kind(const gocore_etcd_kv_update *update);
  * revision comes, and later revisions continue from there. So always accept a snapshot as the current state, and never
  * skip an update because its revision is not higher than the last one.
  *
- * Ownership: borrows `update`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.1.
+ * Ownership: borrows `update`; returns 0 if it is NULL.
+ * Threads: any.
+ * Errors: none. Since 0.1.
  */
 int64_t gocore_etcd_kv_update_revision(const gocore_etcd_kv_update *update);
 
 /* For GOCORE_ETCD_UPDATE_CHANGES: whether the callback was so slow that only the newest change of each key is
  * included.
  *
- * Ownership: borrows `update`; returns false if it is NULL. Threads: any. Errors: none. Since 0.1.
+ * Ownership: borrows `update`; returns false if it is NULL.
+ * Threads: any.
+ * Errors: none. Since 0.1.
  */
 bool gocore_etcd_kv_update_coalesced(const gocore_etcd_kv_update *update);
 
 /* For GOCORE_ETCD_UPDATE_CONNECTED: true if changes now arrive as they happen, false if etcd is unavailable.
  *
- * Ownership: borrows `update`; returns false if it is NULL. Threads: any. Errors: none. Since 0.1.
+ * Ownership: borrows `update`; returns false if it is NULL.
+ * Threads: any.
+ * Errors: none. Since 0.1.
  */
 bool gocore_etcd_kv_update_connected(const gocore_etcd_kv_update *update);
 
 /* For GOCORE_ETCD_UPDATE_PROBLEM: the error. NULL for the other kinds.
  *
- * Ownership: borrowed from `update`; NULL if `update` is NULL. Threads: any. Errors: none. Since 0.1.
+ * Ownership: borrowed from `update`; NULL if `update` is NULL.
+ * Threads: any.
+ * Errors: none. Since 0.1.
  */
 const gocore_etcd_error *gocore_etcd_kv_update_problem(const gocore_etcd_kv_update *update);
 
 /* The number of entries in a snapshot, or of changes.
  *
- * Ownership: borrows `update`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.1.
+ * Ownership: borrows `update`; returns 0 if it is NULL.
+ * Threads: any.
+ * Errors: none. Since 0.1.
  */
 size_t gocore_etcd_kv_update_len(const gocore_etcd_kv_update *update);
 
 /* The kind of the change at `index`: GOCORE_ETCD_CHANGE_PUT or _DELETE. 0 beyond the last, and in a snapshot.
  *
- * Ownership: borrows `update`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.1.
+ * Ownership: borrows `update`; returns 0 if it is NULL.
+ * Threads: any.
+ * Errors: none. Since 0.1.
  */
 int32_t gocore_etcd_kv_update_change(const gocore_etcd_kv_update *update, size_t index);
 
 /* In a snapshot, the entry at `index`, in the order of the keys. In a list of changes, the entry that the change at
  * `index` put, or NULL for a delete. NULL beyond the last.
  *
- * Ownership: borrowed from `update`; NULL if `update` is NULL. Threads: any. Errors: none. Since 0.1.
+ * Ownership: borrowed from `update`; NULL if `update` is NULL.
+ * Threads: any.
+ * Errors: none. Since 0.1.
  */
 const gocore_etcd_kv_entry *gocore_etcd_kv_update_entry(const gocore_etcd_kv_update *update,
                                                                size_t index);
@@ -1973,8 +2169,9 @@ const gocore_etcd_kv_entry *gocore_etcd_kv_update_entry(const gocore_etcd_kv_upd
 /* The key that the change at `index` deleted. `*len` (which may be NULL) is its length. NULL for a put, in a snapshot,
  * and beyond the last. Not NUL-terminated.
  *
- * Ownership: bytes that live as long as `update`; NULL and 0 if `update` is NULL. Threads: any. Errors: none. Since
- * 0.1.
+ * Ownership: bytes that live as long as `update`; NULL and 0 if `update` is NULL.
+ * Threads: any.
+ * Errors: none. Since 0.1.
  */
 const uint8_t *gocore_etcd_kv_update_deleted(const gocore_etcd_kv_update *update,
                                              size_t index,
@@ -1983,7 +2180,9 @@ const uint8_t *gocore_etcd_kv_update_deleted(const gocore_etcd_kv_update *update
 /* The entry before the change at `index`, if the watch has `prev_kv` in its options. NULL if the key was created or
  * etcd has compacted the previous revision, in a snapshot, and beyond the last.
  *
- * Ownership: borrowed from `update`; NULL if `update` is NULL. Threads: any. Errors: none. Since 0.2.
+ * Ownership: borrowed from `update`; NULL if `update` is NULL.
+ * Threads: any.
+ * Errors: none. Since 0.2.
  */
 const gocore_etcd_kv_entry *gocore_etcd_kv_update_prev_kv(const gocore_etcd_kv_update *update,
                                                                  size_t index);
@@ -1991,14 +2190,18 @@ const gocore_etcd_kv_entry *gocore_etcd_kv_update_prev_kv(const gocore_etcd_kv_u
 /* A second handle of the same update, for a callback that wants to keep it. The content is shared, not copied. Returns
  * NULL for NULL.
  *
- * Ownership: the caller frees the result with gocore_etcd_kv_update_free. Threads: any. Errors: none. Since 0.1.
+ * Ownership: the caller frees the result with gocore_etcd_kv_update_free.
+ * Threads: any.
+ * Errors: none. Since 0.1.
  */
 gocore_etcd_kv_update *gocore_etcd_kv_update_clone(const gocore_etcd_kv_update *update);
 
 /* Frees an update from gocore_etcd_kv_update_clone. Updates that a callback borrows must not be freed. NULL is
  * allowed.
  *
- * Ownership: takes `update`. Threads: any. Errors: none. Since 0.1.
+ * Ownership: takes `update`.
+ * Threads: any.
+ * Errors: none. Since 0.1.
  */
 void gocore_etcd_kv_update_free(gocore_etcd_kv_update *update);
 
@@ -2013,8 +2216,9 @@ void gocore_etcd_kv_update_free(gocore_etcd_kv_update *update);
  *
  * `options` may be NULL. `timeout_ms`: 0 is the client's request timeout. Cost: one request, one proposal.
  *
- * Ownership: the caller frees `*err`. Threads: any; blocks. Errors: as for gocore_etcd_kv_put; PERMISSION_DENIED also
- * if the user may not read the key. Since 0.3.
+ * Ownership: the caller frees `*err`.
+ * Threads: any; blocks.
+ * Errors: as for gocore_etcd_kv_put; PERMISSION_DENIED also if the user may not read the key. Since 0.3.
  */
 gocore_etcd_status gocore_etcd_kv_put_if_absent(gocore_etcd_client *client,
                                                 const void *key,
@@ -2033,8 +2237,9 @@ gocore_etcd_status gocore_etcd_kv_put_if_absent(gocore_etcd_client *client,
  * gocore_etcd_kv_get_async.
  *
  * Ownership: the callback owns its error; `user_data` is freed by `user_free` after the callback, or before this
- * returns an error; the caller frees `*err`. Threads: any; never waits. Errors: those of gocore_etcd_kv_get_async.
- * Since 0.3.
+ *   returns an error; the caller frees `*err`.
+ * Threads: any; never waits.
+ * Errors: those of gocore_etcd_kv_get_async. Since 0.3.
  */
 gocore_etcd_status gocore_etcd_kv_put_if_absent_async(gocore_etcd_client *client,
                                                       const void *key,
@@ -2053,8 +2258,9 @@ gocore_etcd_status gocore_etcd_kv_put_if_absent_async(gocore_etcd_client *client
  *
  * `timeout_ms`: 0 and GOCORE_ETCD_WAIT_FOREVER mean no timeout. `cancel` may be NULL. Cost: one request and a watch.
  *
- * Ownership: the caller frees `*entry` and `*err`. Threads: any; blocks. Errors: INVALID_ARGUMENT; DEADLINE_EXCEEDED;
- * CANCELLED; PERMISSION_DENIED; CLOSED. Since 0.3.
+ * Ownership: the caller frees `*entry` and `*err`.
+ * Threads: any; blocks.
+ * Errors: INVALID_ARGUMENT; DEADLINE_EXCEEDED; CANCELLED; PERMISSION_DENIED; CLOSED. Since 0.3.
  */
 gocore_etcd_status gocore_etcd_kv_wait_for(gocore_etcd_client *client,
                                            const void *key,
@@ -2070,8 +2276,9 @@ gocore_etcd_status gocore_etcd_kv_wait_for(gocore_etcd_client *client,
  * The other parameters are those of gocore_etcd_kv_wait_for. Timeout and closing are as for gocore_etcd_kv_get_async.
  *
  * Ownership: the callback owns its entry and error; `user_data` is freed by `user_free` after the callback, or before
- * this returns an error; the caller frees `*err`. Threads: any; never waits. Errors: those of
- * gocore_etcd_kv_get_async. Since 0.3.
+ *   this returns an error; the caller frees `*err`.
+ * Threads: any; never waits.
+ * Errors: those of gocore_etcd_kv_get_async. Since 0.3.
  */
 gocore_etcd_status gocore_etcd_kv_wait_for_async(gocore_etcd_client *client,
                                                  const void *key,
@@ -2103,8 +2310,9 @@ typedef void (*gocore_etcd_kv_view_callback)(void *user_data,
  * `options` may be NULL: then it is this one key. Only its fields `scope` and `end` can be used. Cost: that of a
  * watch.
  *
- * Ownership: the caller frees `*view` and `*err`. Threads: any; never waits. Errors: INVALID_ARGUMENT; CLOSED. Since
- * 0.3.
+ * Ownership: the caller frees `*view` and `*err`.
+ * Threads: any; never waits.
+ * Errors: INVALID_ARGUMENT; CLOSED. Since 0.3.
  */
 gocore_etcd_status gocore_etcd_kv_view_new(gocore_etcd_client *client,
                                            const void *key,
@@ -2116,7 +2324,9 @@ gocore_etcd_status gocore_etcd_kv_view_new(gocore_etcd_client *client,
 /* Reads one key from the view. `*entry` is the entry, or NULL if the view does not have the key. Both are
  * GOCORE_ETCD_STATUS_OK.
  *
- * Ownership: the caller frees `*entry` and `*err`. Threads: any; never waits. Errors: INVALID_ARGUMENT. Since 0.3.
+ * Ownership: the caller frees `*entry` and `*err`.
+ * Threads: any; never waits.
+ * Errors: INVALID_ARGUMENT. Since 0.3.
  */
 gocore_etcd_status gocore_etcd_kv_view_get(const gocore_etcd_kv_view *view,
                                            const void *key,
@@ -2127,28 +2337,32 @@ gocore_etcd_status gocore_etcd_kv_view_get(const gocore_etcd_kv_view *view,
 /* A copy of all keys of the view at one revision, sorted by key. Empty before the first read.
  *
  * Ownership: the caller frees the result with gocore_etcd_kv_listing_free; it outlives `view`; NULL if `view` is NULL.
- * Threads: any; never waits. Errors: none; NULL in a forked child. Since 0.3.
+ * Threads: any; never waits.
+ * Errors: none; NULL in a forked child. Since 0.3.
  */
 gocore_etcd_kv_listing *gocore_etcd_kv_view_list(const gocore_etcd_kv_view *view);
 
 /* The number of keys in the view.
  *
- * Ownership: borrows `view`; returns 0 if it is NULL. Threads: any; never waits. Errors: none; 0 in a forked child.
- * Since 0.3.
+ * Ownership: borrows `view`; returns 0 if it is NULL.
+ * Threads: any; never waits.
+ * Errors: none; 0 in a forked child. Since 0.3.
  */
 size_t gocore_etcd_kv_view_len(const gocore_etcd_kv_view *view);
 
 /* The revision of the store up to which the view contains all changes of its range. 0 before the first read.
  *
- * Ownership: borrows `view`; returns 0 if it is NULL. Threads: any; never waits. Errors: none; 0 in a forked child.
- * Since 0.3.
+ * Ownership: borrows `view`; returns 0 if it is NULL.
+ * Threads: any; never waits.
+ * Errors: none; 0 in a forked child. Since 0.3.
  */
 int64_t gocore_etcd_kv_view_revision(const gocore_etcd_kv_view *view);
 
 /* For how many milliseconds changes may have been missing from the view, as gocore_etcd_service_view_age counts them.
  *
- * Ownership: borrows `view`; returns 0 if it is NULL. Threads: any; never waits. Errors: none; 0 in a forked child.
- * Since 0.3.
+ * Ownership: borrows `view`; returns 0 if it is NULL.
+ * Threads: any; never waits.
+ * Errors: none; 0 in a forked child. Since 0.3.
  */
 int64_t gocore_etcd_kv_view_age(const gocore_etcd_kv_view *view);
 
@@ -2157,9 +2371,10 @@ int64_t gocore_etcd_kv_view_age(const gocore_etcd_kv_view *view);
  *
  * `timeout_ms`: 0 and GOCORE_ETCD_WAIT_FOREVER mean no timeout. `cancel` may be NULL.
  *
- * Ownership: borrows `view`, which another thread may free meanwhile; the caller frees `*err`. Threads: any; blocks.
+ * Ownership: borrows `view`, which another thread may free meanwhile; the caller frees `*err`.
+ * Threads: any; blocks.
  * Errors: INVALID_ARGUMENT; DEADLINE_EXCEEDED; CANCELLED; PERMISSION_DENIED, UNAUTHENTICATED while etcd denies access
- * to the range: the view keeps trying; CLOSED. Since 0.3.
+ *   to the range: the view keeps trying; CLOSED. Since 0.3.
  */
 gocore_etcd_status gocore_etcd_kv_view_wait_synced(gocore_etcd_kv_view *view,
                                                    size_t min_keys,
@@ -2174,8 +2389,10 @@ gocore_etcd_status gocore_etcd_kv_view_wait_synced(gocore_etcd_kv_view *view,
  * is cancelled or freed. gocore_etcd_client_close ends it, and no callback begins after that.
  *
  * Ownership: borrows `view`; the caller frees `*subscription` (which ends it) and `*err`; `user_data` is freed by
- * `user_free`. Threads: any; never waits. Errors: INVALID_ARGUMENT; RESOURCE_EXHAUSTED if the system provides no
- * thread. After an error the callback never runs. Since 0.3.
+ *   `user_free`.
+ * Threads: any; never waits.
+ * Errors: INVALID_ARGUMENT; RESOURCE_EXHAUSTED if the system provides no thread. After an error the callback never
+ *   runs. Since 0.3.
  */
 gocore_etcd_status gocore_etcd_kv_view_on_change(gocore_etcd_kv_view *view,
                                                  gocore_etcd_kv_view_callback callback,
@@ -2186,7 +2403,9 @@ gocore_etcd_status gocore_etcd_kv_view_on_change(gocore_etcd_kv_view *view,
 
 /* Frees a view, which ends it. NULL is allowed.
  *
- * Ownership: takes `view`. Threads: any; never waits. Errors: none; in a forked child it does nothing. Since 0.3.
+ * Ownership: takes `view`.
+ * Threads: any; never waits.
+ * Errors: none; in a forked child it does nothing. Since 0.3.
  */
 void gocore_etcd_kv_view_free(gocore_etcd_kv_view *view);
 
@@ -2225,9 +2444,10 @@ typedef void (*gocore_etcd_lost_callback)(void *user_data);
  * There is no default. `timeout_ms`: 0 is the client's request timeout, which is also the maximum. Cost: one request,
  * one proposal; then one message every third of the TTL.
  *
- * Ownership: the caller frees `*lease` and `*err`. Threads: any; blocks for one request. Errors: INVALID_ARGUMENT,
- * also for a `ttl_ms` of 0; UNAVAILABLE, DEADLINE_EXCEEDED if etcd is unavailable: a lease that may have been granted
- * is revoked in the background; CLOSED. Since 0.2.
+ * Ownership: the caller frees `*lease` and `*err`.
+ * Threads: any; blocks for one request.
+ * Errors: INVALID_ARGUMENT, also for a `ttl_ms` of 0; UNAVAILABLE, DEADLINE_EXCEEDED if etcd is unavailable: a lease
+ *   that may have been granted is revoked in the background; CLOSED. Since 0.2.
  */
 gocore_etcd_status gocore_etcd_lease_grant(gocore_etcd_client *client,
                                            int64_t ttl_ms,
@@ -2237,23 +2457,27 @@ gocore_etcd_status gocore_etcd_lease_grant(gocore_etcd_client *client,
 
 /* The lease's id in etcd, for `lease` in gocore_etcd_put_options and gocore_etcd_op.
  *
- * Ownership: borrows `lease`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.2.
+ * Ownership: borrows `lease`; returns 0 if it is NULL.
+ * Threads: any.
+ * Errors: none. Since 0.2.
  */
 int64_t gocore_etcd_lease_id(const gocore_etcd_lease *lease);
 
 /* Whether the lease is alive. This is a wait-free read that compares clocks itself. Once false, it stays false, and
  * the keys are deleted soon.
  *
- * Ownership: borrows `lease`; returns false if it is NULL. Threads: any; never waits. Errors: none; false in a forked
- * child. Since 0.2.
+ * Ownership: borrows `lease`; returns false if it is NULL.
+ * Threads: any; never waits.
+ * Errors: none; false in a forked child. Since 0.2.
  */
 bool gocore_etcd_lease_is_alive(const gocore_etcd_lease *lease);
 
 /* Why the lease was lost: GOCORE_ETCD_LOSS_EXPIRED, _DELETED or _CLOSED. 0 while it is alive, and after it was
  * released.
  *
- * Ownership: borrows `lease`; returns 0 if it is NULL. Threads: any; never waits. Errors: none; 0 in a forked child.
- * Since 0.2.
+ * Ownership: borrows `lease`; returns 0 if it is NULL.
+ * Threads: any; never waits.
+ * Errors: none; 0 in a forked child. Since 0.2.
  */
 int32_t gocore_etcd_lease_loss_reason(const gocore_etcd_lease *lease);
 
@@ -2263,7 +2487,8 @@ int32_t gocore_etcd_lease_loss_reason(const gocore_etcd_lease *lease);
  * after `timeout_ms`. The latter is not an error: `*err` stays NULL. `timeout_ms`: 0 and GOCORE_ETCD_WAIT_FOREVER mean
  * no timeout. `cancel` may be NULL.
  *
- * Ownership: borrows `lease`, which another thread may free meanwhile; the caller frees `*err`. Threads: any; blocks.
+ * Ownership: borrows `lease`, which another thread may free meanwhile; the caller frees `*err`.
+ * Threads: any; blocks.
  * Errors: INVALID_ARGUMENT; CANCELLED. Since 0.2.
  */
 gocore_etcd_status gocore_etcd_lease_wait_lost(gocore_etcd_lease *lease,
@@ -2276,9 +2501,10 @@ gocore_etcd_status gocore_etcd_lease_wait_lost(gocore_etcd_lease *lease,
  *
  * `timeout_ms`: 0 is the client's request timeout, which is also the maximum.
  *
- * Ownership: borrows `lease`; the caller frees `*err`. Threads: any; blocks for one request. Errors: INVALID_ARGUMENT;
- * DEADLINE_EXCEEDED if etcd is unavailable: the lease then expires after its TTL. It is not an error if the lease had
- * been lost before. Since 0.2.
+ * Ownership: borrows `lease`; the caller frees `*err`.
+ * Threads: any; blocks for one request.
+ * Errors: INVALID_ARGUMENT; DEADLINE_EXCEEDED if etcd is unavailable: the lease then expires after its TTL. It is not
+ *   an error if the lease had been lost before. Since 0.2.
  */
 gocore_etcd_status gocore_etcd_lease_release(gocore_etcd_lease *lease,
                                              int64_t timeout_ms,
@@ -2287,7 +2513,9 @@ gocore_etcd_status gocore_etcd_lease_release(gocore_etcd_lease *lease,
 /* Frees a lease. If it is alive, it is released in the background, which deletes its keys; gocore_etcd_client_close
  * waits for that. NULL is allowed.
  *
- * Ownership: takes `lease`. Threads: any; never waits. Errors: none; in a forked child it does nothing. Since 0.2.
+ * Ownership: takes `lease`.
+ * Threads: any; never waits.
+ * Errors: none; in a forked child it does nothing. Since 0.2.
  */
 void gocore_etcd_lease_free(gocore_etcd_lease *lease);
 
@@ -2312,9 +2540,10 @@ typedef void (*gocore_etcd_lease_callback)(void *user_data,
  * and if the client is closed meanwhile, CLOSED. The client's handle may be freed while the request is in flight.
  *
  * Ownership: the callback owns its lease and error; `user_data` is freed by `user_free` after the callback, or before
- * this returns an error; the caller frees `*err`. Threads: any; never waits. Errors: INVALID_ARGUMENT; CLOSED if the
- * client is already closed; RESOURCE_EXHAUSTED if the system provides no thread. After an error the callback never
- * runs. Since 0.2.
+ *   this returns an error; the caller frees `*err`.
+ * Threads: any; never waits.
+ * Errors: INVALID_ARGUMENT; CLOSED if the client is already closed; RESOURCE_EXHAUSTED if the system provides no
+ *   thread. After an error the callback never runs. Since 0.2.
  */
 gocore_etcd_status gocore_etcd_lease_grant_async(gocore_etcd_client *client,
                                                  int64_t ttl_ms,
@@ -2330,8 +2559,9 @@ gocore_etcd_status gocore_etcd_lease_grant_async(gocore_etcd_client *client,
  * The other parameters are those of gocore_etcd_lease_release.
  *
  * Ownership: borrows `lease`, which the caller must still free and may free at once; the callback owns its error;
- * `user_data` is freed by `user_free` after the callback, or before this returns an error; the caller frees `*err`.
- * Threads: any; never waits. Errors: those of gocore_etcd_lock_unlock_async. Since 0.2.
+ *   `user_data` is freed by `user_free` after the callback, or before this returns an error; the caller frees `*err`.
+ * Threads: any; never waits.
+ * Errors: those of gocore_etcd_lock_unlock_async. Since 0.2.
  */
 gocore_etcd_status gocore_etcd_lease_release_async(gocore_etcd_lease *lease,
                                                    int64_t timeout_ms,
@@ -2345,8 +2575,9 @@ gocore_etcd_status gocore_etcd_lease_release_async(gocore_etcd_lease *lease,
  * `*subscription` is the subscription.
  *
  * Ownership: the caller frees `*subscription` (which ends it) and `*err`; `user_data` is freed by `user_free`.
- * Threads: any; never waits. The subscription does not keep the lease alive. Errors: INVALID_ARGUMENT;
- * RESOURCE_EXHAUSTED if the system provides no thread. After an error the callback never runs. Since 0.2.
+ * Threads: any; never waits. The subscription does not keep the lease alive.
+ * Errors: INVALID_ARGUMENT; RESOURCE_EXHAUSTED if the system provides no thread. After an error the callback never
+ *   runs. Since 0.2.
  */
 gocore_etcd_status gocore_etcd_lease_on_lost(gocore_etcd_lease *lease,
                                              gocore_etcd_lost_callback callback,
@@ -2402,9 +2633,10 @@ typedef void (*gocore_etcd_leases_time_to_live_callback)(void *user_data,
  * up. The server may grant a longer TTL, which then applies. There is no default. `timeout_ms`: 0 is the client's
  * request timeout. Cost: one request, one proposal.
  *
- * Ownership: the caller frees `*err`. Threads: any; blocks. Errors: INVALID_ARGUMENT, also for a `ttl_ms` of 0;
- * UNAVAILABLE, DEADLINE_EXCEEDED if etcd is unavailable: a lease that may have been granted is revoked in the
- * background; CLOSED. Since 0.2.
+ * Ownership: the caller frees `*err`.
+ * Threads: any; blocks.
+ * Errors: INVALID_ARGUMENT, also for a `ttl_ms` of 0; UNAVAILABLE, DEADLINE_EXCEEDED if etcd is unavailable: a lease
+ *   that may have been granted is revoked in the background; CLOSED. Since 0.2.
  */
 gocore_etcd_status gocore_etcd_leases_grant(gocore_etcd_client *client,
                                             int64_t ttl_ms,
@@ -2416,8 +2648,10 @@ gocore_etcd_status gocore_etcd_leases_grant(gocore_etcd_client *client,
  *
  * `timeout_ms`: 0 is the client's request timeout. Cost: a stream with one message in each direction, no proposal.
  *
- * Ownership: the caller frees `*err`. Threads: any; blocks. Errors: INVALID_ARGUMENT if `id` is not above 0; NOT_FOUND
- * if the lease does not exist (any more); UNAVAILABLE, DEADLINE_EXCEEDED if etcd is unavailable; CLOSED. Since 0.2.
+ * Ownership: the caller frees `*err`.
+ * Threads: any; blocks.
+ * Errors: INVALID_ARGUMENT if `id` is not above 0; NOT_FOUND if the lease does not exist (any more); UNAVAILABLE,
+ *   DEADLINE_EXCEEDED if etcd is unavailable; CLOSED. Since 0.2.
  */
 gocore_etcd_status gocore_etcd_leases_renew(gocore_etcd_client *client,
                                             int64_t id,
@@ -2430,9 +2664,10 @@ gocore_etcd_status gocore_etcd_leases_renew(gocore_etcd_client *client,
  *
  * `options` may be NULL. `timeout_ms`: 0 is the client's request timeout. Cost: one request, no proposal.
  *
- * Ownership: the caller frees `*info` and `*err`. Threads: any; blocks. Errors: INVALID_ARGUMENT if `id` is not above
- * 0; PERMISSION_DENIED if the user may not read one of the keys; UNAVAILABLE, DEADLINE_EXCEEDED if etcd is
- * unavailable; CLOSED. Since 0.2.
+ * Ownership: the caller frees `*info` and `*err`.
+ * Threads: any; blocks.
+ * Errors: INVALID_ARGUMENT if `id` is not above 0; PERMISSION_DENIED if the user may not read one of the keys;
+ *   UNAVAILABLE, DEADLINE_EXCEEDED if etcd is unavailable; CLOSED. Since 0.2.
  */
 gocore_etcd_status gocore_etcd_leases_time_to_live(gocore_etcd_client *client,
                                                    int64_t id,
@@ -2445,9 +2680,10 @@ gocore_etcd_status gocore_etcd_leases_time_to_live(gocore_etcd_client *client,
  *
  * `timeout_ms`: 0 is the client's request timeout. Cost: one request, one proposal.
  *
- * Ownership: the caller frees `*err`. Threads: any; blocks. Errors: INVALID_ARGUMENT if `id` is not above 0;
- * UNAVAILABLE, DEADLINE_EXCEEDED if etcd is unavailable: gocore_etcd_error_maybe_applied says whether the lease may
- * have been revoked; CLOSED. Since 0.2.
+ * Ownership: the caller frees `*err`.
+ * Threads: any; blocks.
+ * Errors: INVALID_ARGUMENT if `id` is not above 0; UNAVAILABLE, DEADLINE_EXCEEDED if etcd is unavailable:
+ *   gocore_etcd_error_maybe_applied says whether the lease may have been revoked; CLOSED. Since 0.2.
  */
 gocore_etcd_status gocore_etcd_leases_revoke(gocore_etcd_client *client,
                                              int64_t id,
@@ -2460,8 +2696,9 @@ gocore_etcd_status gocore_etcd_leases_revoke(gocore_etcd_client *client,
  * The other parameters are those of gocore_etcd_leases_grant. Timeout and closing are as for gocore_etcd_kv_get_async.
  *
  * Ownership: the callback owns its error; `user_data` is freed by `user_free` after the callback, or before this
- * returns an error; the caller frees `*err`. Threads: any; never waits. Errors: those of gocore_etcd_kv_get_async.
- * Since 0.2.
+ *   returns an error; the caller frees `*err`.
+ * Threads: any; never waits.
+ * Errors: those of gocore_etcd_kv_get_async. Since 0.2.
  */
 gocore_etcd_status gocore_etcd_leases_grant_async(gocore_etcd_client *client,
                                                   int64_t ttl_ms,
@@ -2477,8 +2714,9 @@ gocore_etcd_status gocore_etcd_leases_grant_async(gocore_etcd_client *client,
  * The other parameters are those of gocore_etcd_leases_renew. Timeout and closing are as for gocore_etcd_kv_get_async.
  *
  * Ownership: the callback owns its error; `user_data` is freed by `user_free` after the callback, or before this
- * returns an error; the caller frees `*err`. Threads: any; never waits. Errors: those of gocore_etcd_kv_get_async.
- * Since 0.2.
+ *   returns an error; the caller frees `*err`.
+ * Threads: any; never waits.
+ * Errors: those of gocore_etcd_kv_get_async. Since 0.2.
  */
 gocore_etcd_status gocore_etcd_leases_renew_async(gocore_etcd_client *client,
                                                   int64_t id,
@@ -2495,8 +2733,9 @@ gocore_etcd_status gocore_etcd_leases_renew_async(gocore_etcd_client *client,
  * gocore_etcd_kv_get_async.
  *
  * Ownership: the callback owns its result and error; `user_data` is freed by `user_free` after the callback, or before
- * this returns an error; the caller frees `*err`. Threads: any; never waits. Errors: those of
- * gocore_etcd_kv_get_async. Since 0.2.
+ *   this returns an error; the caller frees `*err`.
+ * Threads: any; never waits.
+ * Errors: those of gocore_etcd_kv_get_async. Since 0.2.
  */
 gocore_etcd_status gocore_etcd_leases_time_to_live_async(gocore_etcd_client *client,
                                                          int64_t id,
@@ -2514,8 +2753,9 @@ gocore_etcd_status gocore_etcd_leases_time_to_live_async(gocore_etcd_client *cli
  * gocore_etcd_kv_get_async.
  *
  * Ownership: the callback owns its error; `user_data` is freed by `user_free` after the callback, or before this
- * returns an error; the caller frees `*err`. Threads: any; never waits. Errors: those of gocore_etcd_kv_get_async.
- * Since 0.2.
+ *   returns an error; the caller frees `*err`.
+ * Threads: any; never waits.
+ * Errors: those of gocore_etcd_kv_get_async. Since 0.2.
  */
 gocore_etcd_status gocore_etcd_leases_revoke_async(gocore_etcd_client *client,
                                                    int64_t id,
@@ -2527,25 +2767,33 @@ gocore_etcd_status gocore_etcd_leases_revoke_async(gocore_etcd_client *client,
 
 /* How long the lease still lives if it is not renewed, in milliseconds. etcd counts whole seconds.
  *
- * Ownership: borrows `info`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.2.
+ * Ownership: borrows `info`; returns 0 if it is NULL.
+ * Threads: any.
+ * Errors: none. Since 0.2.
  */
 int64_t gocore_etcd_lease_info_ttl_ms(const gocore_etcd_lease_info *info);
 
 /* The TTL that the server has granted, in milliseconds. Each renewal starts it again.
  *
- * Ownership: borrows `info`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.2.
+ * Ownership: borrows `info`; returns 0 if it is NULL.
+ * Threads: any.
+ * Errors: none. Since 0.2.
  */
 int64_t gocore_etcd_lease_info_granted_ttl_ms(const gocore_etcd_lease_info *info);
 
 /* The number of keys under the lease. 0 if they were not requested.
  *
- * Ownership: borrows `info`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.2.
+ * Ownership: borrows `info`; returns 0 if it is NULL.
+ * Threads: any.
+ * Errors: none. Since 0.2.
  */
 size_t gocore_etcd_lease_info_keys_len(const gocore_etcd_lease_info *info);
 
 /* The key at `index`, or NULL beyond the last. `*len` (which may be NULL) is its length. Not NUL-terminated.
  *
- * Ownership: bytes that live as long as `info`; NULL and 0 if `info` is NULL. Threads: any. Errors: none. Since 0.2.
+ * Ownership: bytes that live as long as `info`; NULL and 0 if `info` is NULL.
+ * Threads: any.
+ * Errors: none. Since 0.2.
  */
 const uint8_t *gocore_etcd_lease_info_key(const gocore_etcd_lease_info *info,
                                           size_t index,
@@ -2553,7 +2801,9 @@ const uint8_t *gocore_etcd_lease_info_key(const gocore_etcd_lease_info *info,
 
 /* Frees what gocore_etcd_leases_time_to_live returned. NULL is allowed.
  *
- * Ownership: takes `info`. Threads: any. Errors: none. Since 0.2.
+ * Ownership: takes `info`.
+ * Threads: any.
+ * Errors: none. Since 0.2.
  */
 void gocore_etcd_lease_info_free(gocore_etcd_lease_info *info);
 
@@ -2566,10 +2816,11 @@ void gocore_etcd_lease_info_free(gocore_etcd_lease_info *info);
 
 /* Grants a lease with the given `id`. The cost and the other parameters are those of gocore_etcd_leases_grant.
  *
- * Ownership: the caller frees `*err`. Threads: any; blocks. Errors: ALREADY_EXISTS if the id was taken before this
- * call: that lease is unchanged; INVALID_ARGUMENT if `id` or `ttl_ms` is not above 0; UNAVAILABLE, DEADLINE_EXCEEDED
- * if etcd is unavailable: gocore_etcd_error_maybe_applied says whether the lease may have been granted; CLOSED.
- * Since 0.4.
+ * Ownership: the caller frees `*err`.
+ * Threads: any; blocks.
+ * Errors: ALREADY_EXISTS if the id was taken before this call: that lease is unchanged; INVALID_ARGUMENT if `id` or
+ *   `ttl_ms` is not above 0; UNAVAILABLE, DEADLINE_EXCEEDED if etcd is unavailable: gocore_etcd_error_maybe_applied
+ *   says whether the lease may have been granted; CLOSED. Since 0.4.
  */
 gocore_etcd_status gocore_etcd_leases_grant_with_id(gocore_etcd_client *client,
                                                     int64_t id,
@@ -2584,8 +2835,9 @@ gocore_etcd_status gocore_etcd_leases_grant_with_id(gocore_etcd_client *client,
  * gocore_etcd_kv_put_async.
  *
  * Ownership: the callback owns its error; `user_data` is freed by `user_free` after the callback, or before this
- * returns an error; the caller frees `*err`. Threads: any; never waits. Errors: those of gocore_etcd_kv_get_async.
- * Since 0.4.
+ *   returns an error; the caller frees `*err`.
+ * Threads: any; never waits.
+ * Errors: those of gocore_etcd_kv_get_async. Since 0.4.
  */
 gocore_etcd_status gocore_etcd_leases_grant_with_id_async(gocore_etcd_client *client,
                                                           int64_t id,
@@ -2615,9 +2867,10 @@ typedef void (*gocore_etcd_leases_list_callback)(void *user_data,
  *
  * `timeout_ms`: 0 is the client's request timeout. Cost: one request, no proposal.
  *
- * Ownership: the caller frees `*listing` and `*err`. Threads: any; blocks. Errors: INVALID_ARGUMENT;
- * PERMISSION_DENIED if the user may not
- * read the keys of the leases; UNAVAILABLE, DEADLINE_EXCEEDED if etcd is unavailable; CLOSED. Since 0.3.
+ * Ownership: the caller frees `*listing` and `*err`.
+ * Threads: any; blocks.
+ * Errors: INVALID_ARGUMENT; PERMISSION_DENIED if the user may not read the keys of the leases; UNAVAILABLE,
+ *   DEADLINE_EXCEEDED if etcd is unavailable; CLOSED. Since 0.3.
  */
 gocore_etcd_status gocore_etcd_leases_list(gocore_etcd_client *client,
                                            int64_t timeout_ms,
@@ -2630,8 +2883,9 @@ gocore_etcd_status gocore_etcd_leases_list(gocore_etcd_client *client,
  * The other parameters are those of gocore_etcd_leases_list. Timeout and closing are as for gocore_etcd_kv_get_async.
  *
  * Ownership: the callback owns its result and error; `user_data` is freed by `user_free` after the callback, or before
- * this returns an error; the caller frees `*err`. Threads: any; never waits. Errors: those of
- * gocore_etcd_kv_get_async. Since 0.3.
+ *   this returns an error; the caller frees `*err`.
+ * Threads: any; never waits.
+ * Errors: those of gocore_etcd_kv_get_async. Since 0.3.
  */
 gocore_etcd_status gocore_etcd_leases_list_async(gocore_etcd_client *client,
                                                  int64_t timeout_ms,
@@ -2642,19 +2896,25 @@ gocore_etcd_status gocore_etcd_leases_list_async(gocore_etcd_client *client,
 
 /* The number of leases.
  *
- * Ownership: borrows `listing`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.3.
+ * Ownership: borrows `listing`; returns 0 if it is NULL.
+ * Threads: any.
+ * Errors: none. Since 0.3.
  */
 size_t gocore_etcd_lease_listing_len(const gocore_etcd_lease_listing *listing);
 
 /* The id at `index`, or 0 beyond the last.
  *
- * Ownership: borrows `listing`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.3.
+ * Ownership: borrows `listing`; returns 0 if it is NULL.
+ * Threads: any.
+ * Errors: none. Since 0.3.
  */
 int64_t gocore_etcd_lease_listing_id(const gocore_etcd_lease_listing *listing, size_t index);
 
 /* Frees `listing`. NULL is allowed.
  *
- * Ownership: takes `listing`. Threads: any. Errors: none. Since 0.3.
+ * Ownership: takes `listing`.
+ * Threads: any.
+ * Errors: none. Since 0.3.
  */
 void gocore_etcd_lease_listing_free(gocore_etcd_lease_listing *listing);
 
@@ -2685,9 +2945,10 @@ typedef void (*gocore_etcd_cluster_revision_callback)(void *user_data,
  *
  * `timeout_ms`: 0 is the client's request timeout. Cost: one request, no proposal.
  *
- * Ownership: the caller frees `*listing` and `*err`. Threads: any; blocks. Errors: INVALID_ARGUMENT;
- * PERMISSION_DENIED if etcd allows it
- * only to root; UNAVAILABLE, DEADLINE_EXCEEDED if etcd is unavailable; CLOSED. Since 0.3.
+ * Ownership: the caller frees `*listing` and `*err`.
+ * Threads: any; blocks.
+ * Errors: INVALID_ARGUMENT; PERMISSION_DENIED if etcd allows it only to root; UNAVAILABLE, DEADLINE_EXCEEDED if etcd is
+ *   unavailable; CLOSED. Since 0.3.
  */
 gocore_etcd_status gocore_etcd_cluster_members(gocore_etcd_client *client,
                                                int64_t timeout_ms,
@@ -2701,8 +2962,9 @@ gocore_etcd_status gocore_etcd_cluster_members(gocore_etcd_client *client,
  * gocore_etcd_kv_get_async.
  *
  * Ownership: the callback owns its result and error; `user_data` is freed by `user_free` after the callback, or before
- * this returns an error; the caller frees `*err`. Threads: any; never waits. Errors: those of
- * gocore_etcd_kv_get_async. Since 0.3.
+ *   this returns an error; the caller frees `*err`.
+ * Threads: any; never waits.
+ * Errors: those of gocore_etcd_kv_get_async. Since 0.3.
  */
 gocore_etcd_status gocore_etcd_cluster_members_async(gocore_etcd_client *client,
                                                      int64_t timeout_ms,
@@ -2720,9 +2982,10 @@ gocore_etcd_status gocore_etcd_cluster_members_async(gocore_etcd_client *client,
  * `timeout_ms`: 0 is the client's request timeout. Cost: one request, and one on a new connection for each of these
  * addresses; no proposal.
  *
- * Ownership: the caller frees `*listing` and `*err`. Threads: any; blocks. Errors: INVALID_ARGUMENT;
- * PERMISSION_DENIED if etcd allows it
- * only to root; UNAVAILABLE, DEADLINE_EXCEEDED if etcd is unavailable; CLOSED. Since 0.3.
+ * Ownership: the caller frees `*listing` and `*err`.
+ * Threads: any; blocks.
+ * Errors: INVALID_ARGUMENT; PERMISSION_DENIED if etcd allows it only to root; UNAVAILABLE, DEADLINE_EXCEEDED if etcd is
+ *   unavailable; CLOSED. Since 0.3.
  */
 gocore_etcd_status gocore_etcd_cluster_status(gocore_etcd_client *client,
                                               int64_t timeout_ms,
@@ -2736,8 +2999,9 @@ gocore_etcd_status gocore_etcd_cluster_status(gocore_etcd_client *client,
  * gocore_etcd_kv_get_async.
  *
  * Ownership: the callback owns its result and error; `user_data` is freed by `user_free` after the callback, or before
- * this returns an error; the caller frees `*err`. Threads: any; never waits. Errors: those of
- * gocore_etcd_kv_get_async. Since 0.3.
+ *   this returns an error; the caller frees `*err`.
+ * Threads: any; never waits.
+ * Errors: those of gocore_etcd_kv_get_async. Since 0.3.
  */
 gocore_etcd_status gocore_etcd_cluster_status_async(gocore_etcd_client *client,
                                                     int64_t timeout_ms,
@@ -2750,9 +3014,10 @@ gocore_etcd_status gocore_etcd_cluster_status_async(gocore_etcd_client *client,
  *
  * `timeout_ms`: 0 is the client's request timeout. Cost: one request, no proposal.
  *
- * Ownership: the caller frees `*err`. Threads: any; blocks. Errors: INVALID_ARGUMENT;
- * PERMISSION_DENIED if the user may not read below the
- * client's prefix; UNAVAILABLE, DEADLINE_EXCEEDED if etcd is unavailable; CLOSED. Since 0.3.
+ * Ownership: the caller frees `*err`.
+ * Threads: any; blocks.
+ * Errors: INVALID_ARGUMENT; PERMISSION_DENIED if the user may not read below the client's prefix; UNAVAILABLE,
+ *   DEADLINE_EXCEEDED if etcd is unavailable; CLOSED. Since 0.3.
  */
 gocore_etcd_status gocore_etcd_cluster_revision(gocore_etcd_client *client,
                                                 int64_t timeout_ms,
@@ -2766,8 +3031,9 @@ gocore_etcd_status gocore_etcd_cluster_revision(gocore_etcd_client *client,
  * gocore_etcd_kv_get_async.
  *
  * Ownership: the callback owns its result and error; `user_data` is freed by `user_free` after the callback, or before
- * this returns an error; the caller frees `*err`. Threads: any; never waits. Errors: those of
- * gocore_etcd_kv_get_async. Since 0.3.
+ *   this returns an error; the caller frees `*err`.
+ * Threads: any; never waits.
+ * Errors: those of gocore_etcd_kv_get_async. Since 0.3.
  */
 gocore_etcd_status gocore_etcd_cluster_revision_async(gocore_etcd_client *client,
                                                       int64_t timeout_ms,
@@ -2781,9 +3047,10 @@ gocore_etcd_status gocore_etcd_cluster_revision_async(gocore_etcd_client *client
  *
  * `timeout_ms`: 0 is the client's request timeout. Cost: one request, one proposal.
  *
- * Ownership: the caller frees `*err`. Threads: any; blocks. Errors: INVALID_ARGUMENT if `revision` is not above 0 or
- * was not reached yet; PERMISSION_DENIED if etcd allows it only to root; UNAVAILABLE, DEADLINE_EXCEEDED if etcd is
- * unavailable; CLOSED. Since 0.3.
+ * Ownership: the caller frees `*err`.
+ * Threads: any; blocks.
+ * Errors: INVALID_ARGUMENT if `revision` is not above 0 or was not reached yet; PERMISSION_DENIED if etcd allows it
+ *   only to root; UNAVAILABLE, DEADLINE_EXCEEDED if etcd is unavailable; CLOSED. Since 0.3.
  */
 gocore_etcd_status gocore_etcd_cluster_compact(gocore_etcd_client *client,
                                                int64_t revision,
@@ -2797,8 +3064,9 @@ gocore_etcd_status gocore_etcd_cluster_compact(gocore_etcd_client *client,
  * gocore_etcd_kv_get_async.
  *
  * Ownership: the callback owns its result and error; `user_data` is freed by `user_free` after the callback, or before
- * this returns an error; the caller frees `*err`. Threads: any; never waits. Errors: those of
- * gocore_etcd_kv_get_async. Since 0.3.
+ *   this returns an error; the caller frees `*err`.
+ * Threads: any; never waits.
+ * Errors: those of gocore_etcd_kv_get_async. Since 0.3.
  */
 gocore_etcd_status gocore_etcd_cluster_compact_async(gocore_etcd_client *client,
                                                      int64_t revision,
@@ -2818,26 +3086,34 @@ gocore_etcd_status gocore_etcd_cluster_compact_async(gocore_etcd_client *client,
 
 /* The number of members.
  *
- * Ownership: borrows `listing`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.3.
+ * Ownership: borrows `listing`; returns 0 if it is NULL.
+ * Threads: any.
+ * Errors: none. Since 0.3.
  */
 size_t gocore_etcd_member_listing_len(const gocore_etcd_member_listing *listing);
 
 /* The id of the member at `index`. etcdctl shows it in hexadecimal digits.
  *
- * Ownership: borrows `listing`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.3.
+ * Ownership: borrows `listing`; returns 0 if it is NULL.
+ * Threads: any.
+ * Errors: none. Since 0.3.
  */
 uint64_t gocore_etcd_member_listing_id(const gocore_etcd_member_listing *listing, size_t index);
 
 /* Its name. Empty if the member was added and has not started yet.
  *
- * Ownership: a string that lives as long as `listing`; NULL if that is NULL. Threads: any. Errors: none. Since 0.3.
+ * Ownership: a string that lives as long as `listing`; NULL if that is NULL.
+ * Threads: any.
+ * Errors: none. Since 0.3.
  */
 const char *gocore_etcd_member_listing_name(const gocore_etcd_member_listing *listing,
                                             size_t index);
 
 /* The URL number `n` that it advertises to clients, or NULL beyond the last.
  *
- * Ownership: a string that lives as long as `listing`; NULL if that is NULL. Threads: any. Errors: none. Since 0.3.
+ * Ownership: a string that lives as long as `listing`; NULL if that is NULL.
+ * Threads: any.
+ * Errors: none. Since 0.3.
  */
 const char *gocore_etcd_member_listing_client_url(const gocore_etcd_member_listing *listing,
                                                   size_t index,
@@ -2845,7 +3121,9 @@ const char *gocore_etcd_member_listing_client_url(const gocore_etcd_member_listi
 
 /* The URL number `n` at which the other members reach it, or NULL beyond the last.
  *
- * Ownership: a string that lives as long as `listing`; NULL if that is NULL. Threads: any. Errors: none. Since 0.3.
+ * Ownership: a string that lives as long as `listing`; NULL if that is NULL.
+ * Threads: any.
+ * Errors: none. Since 0.3.
  */
 const char *gocore_etcd_member_listing_peer_url(const gocore_etcd_member_listing *listing,
                                                 size_t index,
@@ -2853,72 +3131,94 @@ const char *gocore_etcd_member_listing_peer_url(const gocore_etcd_member_listing
 
 /* Whether it is a learner, which does not vote.
  *
- * Ownership: borrows `listing`; returns false if it is NULL. Threads: any. Errors: none. Since 0.3.
+ * Ownership: borrows `listing`; returns false if it is NULL.
+ * Threads: any.
+ * Errors: none. Since 0.3.
  */
 bool gocore_etcd_member_listing_is_learner(const gocore_etcd_member_listing *listing, size_t index);
 
 /* Why it has not reported its status. NULL if it has, or was not asked.
  *
- * Ownership: a string that lives as long as `listing`; NULL if that is NULL. Threads: any. Errors: none. Since 0.3.
+ * Ownership: a string that lives as long as `listing`; NULL if that is NULL.
+ * Threads: any.
+ * Errors: none. Since 0.3.
  */
 const char *gocore_etcd_member_listing_error(const gocore_etcd_member_listing *listing,
                                              size_t index);
 
 /* Its version of etcd, such as "3.6.5".
  *
- * Ownership: a string that lives as long as `listing`; NULL if that is NULL. Threads: any. Errors: none. Since 0.3.
+ * Ownership: a string that lives as long as `listing`; NULL if that is NULL.
+ * Threads: any.
+ * Errors: none. Since 0.3.
  */
 const char *gocore_etcd_member_listing_version(const gocore_etcd_member_listing *listing,
                                                size_t index);
 
 /* Whether it is the leader.
  *
- * Ownership: borrows `listing`; returns false if it is NULL. Threads: any. Errors: none. Since 0.3.
+ * Ownership: borrows `listing`; returns false if it is NULL.
+ * Threads: any.
+ * Errors: none. Since 0.3.
  */
 bool gocore_etcd_member_listing_is_leader(const gocore_etcd_member_listing *listing, size_t index);
 
 /* The id of the leader that it knows. 0 if it knows none.
  *
- * Ownership: borrows `listing`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.3.
+ * Ownership: borrows `listing`; returns 0 if it is NULL.
+ * Threads: any.
+ * Errors: none. Since 0.3.
  */
 uint64_t gocore_etcd_member_listing_leader(const gocore_etcd_member_listing *listing, size_t index);
 
 /* The revision that it has applied.
  *
- * Ownership: borrows `listing`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.3.
+ * Ownership: borrows `listing`; returns 0 if it is NULL.
+ * Threads: any.
+ * Errors: none. Since 0.3.
  */
 int64_t gocore_etcd_member_listing_revision(const gocore_etcd_member_listing *listing, size_t index);
 
 /* The size of its database file in bytes. The quota applies to it.
  *
- * Ownership: borrows `listing`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.3.
+ * Ownership: borrows `listing`; returns 0 if it is NULL.
+ * Threads: any.
+ * Errors: none. Since 0.3.
  */
 int64_t gocore_etcd_member_listing_db_size(const gocore_etcd_member_listing *listing, size_t index);
 
 /* The bytes of that file that are in use. Defragmenting frees the rest.
  *
- * Ownership: borrows `listing`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.3.
+ * Ownership: borrows `listing`; returns 0 if it is NULL.
+ * Threads: any.
+ * Errors: none. Since 0.3.
  */
 int64_t gocore_etcd_member_listing_db_size_in_use(const gocore_etcd_member_listing *listing,
                                                   size_t index);
 
 /* The index of the last raft entry that it knows to be committed.
  *
- * Ownership: borrows `listing`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.4.
+ * Ownership: borrows `listing`; returns 0 if it is NULL.
+ * Threads: any.
+ * Errors: none. Since 0.4.
  */
 uint64_t gocore_etcd_member_listing_raft_index(const gocore_etcd_member_listing *listing,
                                                size_t index);
 
 /* Its raft term, which grows with each election of a leader.
  *
- * Ownership: borrows `listing`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.4.
+ * Ownership: borrows `listing`; returns 0 if it is NULL.
+ * Threads: any.
+ * Errors: none. Since 0.4.
  */
 uint64_t gocore_etcd_member_listing_raft_term(const gocore_etcd_member_listing *listing, size_t index);
 
 /* The alarm number `n` that it has raised, "NOSPACE" or "CORRUPT", or NULL beyond the last. Each affects the whole
  * cluster. It is shown after an error too. An alarm of a member that was removed is shown for all members.
  *
- * Ownership: a string that lives as long as `listing`; NULL if that is NULL. Threads: any. Errors: none. Since 0.3.
+ * Ownership: a string that lives as long as `listing`; NULL if that is NULL.
+ * Threads: any.
+ * Errors: none. Since 0.3.
  */
 const char *gocore_etcd_member_listing_alarm(const gocore_etcd_member_listing *listing,
                                              size_t index,
@@ -2926,7 +3226,9 @@ const char *gocore_etcd_member_listing_alarm(const gocore_etcd_member_listing *l
 
 /* Frees `listing`. NULL is allowed.
  *
- * Ownership: takes `listing`. Threads: any. Errors: none. Since 0.3.
+ * Ownership: takes `listing`.
+ * Threads: any.
+ * Errors: none. Since 0.3.
  */
 void gocore_etcd_member_listing_free(gocore_etcd_member_listing *listing);
 
@@ -2952,9 +3254,10 @@ typedef void (*gocore_etcd_raw_call_callback)(void *user_data,
  *
  * `timeout_ms`: 0 is the client's request timeout. Cost: one request; the Raft proposals depend on the method.
  *
- * Ownership: the caller frees `*response` and `*err`. Threads: any; blocks. Errors: INVALID_ARGUMENT if `method` is
- * not a unary method of etcd, or etcd cannot decode `request`; the error of the server; UNAVAILABLE, DEADLINE_EXCEEDED
- * if etcd is unavailable; CLOSED. Since 0.3.
+ * Ownership: the caller frees `*response` and `*err`.
+ * Threads: any; blocks.
+ * Errors: INVALID_ARGUMENT if `method` is not a unary method of etcd, or etcd cannot decode `request`; the error of the
+ *   server; UNAVAILABLE, DEADLINE_EXCEEDED if etcd is unavailable; CLOSED. Since 0.3.
  */
 gocore_etcd_status gocore_etcd_client_raw_call(gocore_etcd_client *client,
                                                const char *method,
@@ -2971,8 +3274,9 @@ gocore_etcd_status gocore_etcd_client_raw_call(gocore_etcd_client *client,
  * gocore_etcd_kv_get_async.
  *
  * Ownership: the callback owns its result and error; `user_data` is freed by `user_free` after the callback, or before
- * this returns an error; the caller frees `*err`. Threads: any; never waits. Errors: those of
- * gocore_etcd_kv_get_async. Since 0.3.
+ *   this returns an error; the caller frees `*err`.
+ * Threads: any; never waits.
+ * Errors: those of gocore_etcd_kv_get_async. Since 0.3.
  */
 gocore_etcd_status gocore_etcd_client_raw_call_async(gocore_etcd_client *client,
                                                      const char *method,
@@ -2986,14 +3290,18 @@ gocore_etcd_status gocore_etcd_client_raw_call_async(gocore_etcd_client *client,
 
 /* The encoded message. `*len` (which may be NULL) is its length, which may be 0.
  *
- * Ownership: bytes that live as long as `response`; NULL and 0 if that is NULL. Threads: any. Errors: none. Since 0.3.
+ * Ownership: bytes that live as long as `response`; NULL and 0 if that is NULL.
+ * Threads: any.
+ * Errors: none. Since 0.3.
  */
 const uint8_t *gocore_etcd_raw_response_data(const gocore_etcd_raw_response *response,
                                              size_t *len);
 
 /* Frees `response`. NULL is allowed.
  *
- * Ownership: takes `response`. Threads: any. Errors: none. Since 0.3.
+ * Ownership: takes `response`.
+ * Threads: any.
+ * Errors: none. Since 0.3.
  */
 void gocore_etcd_raw_response_free(gocore_etcd_raw_response *response);
 
@@ -3051,9 +3359,10 @@ typedef struct gocore_etcd_lock_options {
  * `timeout_ms`: 0 and GOCORE_ETCD_WAIT_FOREVER mean no timeout for waiting; each single request still has the client's
  * request timeout. `cancel` may be NULL. After a timeout or cancellation, the call leaves the queue in the background.
  *
- * Ownership: the caller frees `*lock` and `*err`. Threads: any; blocks. Threads of one process exclude each other as
- * machines do. Errors: INVALID_ARGUMENT; DEADLINE_EXCEEDED; CANCELLED; LOST if the session expired while waiting, and
- * with it the place in the queue: call again; UNAVAILABLE; CLOSED. Since 0.1.
+ * Ownership: the caller frees `*lock` and `*err`.
+ * Threads: any; blocks. Threads of one process exclude each other as machines do.
+ * Errors: INVALID_ARGUMENT; DEADLINE_EXCEEDED; CANCELLED; LOST if the session expired while waiting, and with it the
+ *   place in the queue: call again; UNAVAILABLE; CLOSED. Since 0.1.
  */
 gocore_etcd_status gocore_etcd_lock_acquire(gocore_etcd_client *client,
                                             const char *key,
@@ -3068,8 +3377,9 @@ gocore_etcd_status gocore_etcd_lock_acquire(gocore_etcd_client *client,
  * Returns GOCORE_ETCD_STATUS_NOT_ACQUIRED otherwise. This is not an error: `*err` and `*lock` stay NULL.
  * `options` may be NULL. `timeout_ms`: 0 is the client's request timeout for each request.
  *
- * Ownership: the caller frees `*lock` and `*err`. Threads: any; blocks for a few requests, but does not wait for other
- * owners. Errors: INVALID_ARGUMENT; UNAVAILABLE, DEADLINE_EXCEEDED if etcd is unavailable; CLOSED. Since 0.1.
+ * Ownership: the caller frees `*lock` and `*err`.
+ * Threads: any; blocks for a few requests, but does not wait for other owners.
+ * Errors: INVALID_ARGUMENT; UNAVAILABLE, DEADLINE_EXCEEDED if etcd is unavailable; CLOSED. Since 0.1.
  */
 gocore_etcd_status gocore_etcd_lock_try_acquire(gocore_etcd_client *client,
                                                 const char *key,
@@ -3081,7 +3391,9 @@ gocore_etcd_status gocore_etcd_lock_try_acquire(gocore_etcd_client *client,
 /* The full key of the lock in etcd, without the part that identifies the contender, for reading and watching keys. The
  * functions for locks take the key below the prefix.
  *
- * Ownership: a string that lives as long as `lock`; NULL if `lock` is NULL. Threads: any. Errors: none. Since 0.1.
+ * Ownership: a string that lives as long as `lock`; NULL if `lock` is NULL.
+ * Threads: any.
+ * Errors: none. Since 0.1.
  */
 const char *gocore_etcd_lock_key(const gocore_etcd_lock *lock);
 
@@ -3089,30 +3401,35 @@ const char *gocore_etcd_lock_key(const gocore_etcd_lock *lock);
  * backup. Pass it to systems that can refuse a lower one. Holders of a shared lock have different tokens, in order
  * of arrival, and all of them are valid.
  *
- * Ownership: borrows `lock`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.1.
+ * Ownership: borrows `lock`; returns 0 if it is NULL.
+ * Threads: any.
+ * Errors: none. Since 0.1.
  */
 int64_t gocore_etcd_lock_token(const gocore_etcd_lock *lock);
 
 /* Whether the lock is held. This is a wait-free read that compares clocks itself. Once false, it stays false.
  *
- * Ownership: borrows `lock`; returns false if it is NULL. Threads: any; never waits. Errors: none; false in a forked
- * child. Since 0.1.
+ * Ownership: borrows `lock`; returns false if it is NULL.
+ * Threads: any; never waits.
+ * Errors: none; false in a forked child. Since 0.1.
  */
 bool gocore_etcd_lock_is_held(const gocore_etcd_lock *lock);
 
 /* For how many milliseconds the lock stays held if etcd confirms no further renewal. 0 once it is no longer held.
  * Less than half of the TTL means that renewals are overdue.
  *
- * Ownership: borrows `lock`; returns 0 if it is NULL. Threads: any; never waits. Errors: none; 0 in a forked child.
- * Since 0.3.
+ * Ownership: borrows `lock`; returns 0 if it is NULL.
+ * Threads: any; never waits.
+ * Errors: none; 0 in a forked child. Since 0.3.
  */
 int64_t gocore_etcd_lock_remaining(const gocore_etcd_lock *lock);
 
 /* Why the lock was lost: GOCORE_ETCD_LOSS_EXPIRED, _DELETED or _CLOSED. 0 while it is held, and after
  * gocore_etcd_lock_unlock has released it.
  *
- * Ownership: borrows `lock`; returns 0 if it is NULL. Threads: any; never waits. Errors: none; 0 in a forked child.
- * Since 0.2.
+ * Ownership: borrows `lock`; returns 0 if it is NULL.
+ * Threads: any; never waits.
+ * Errors: none; 0 in a forked child. Since 0.2.
  */
 int32_t gocore_etcd_lock_loss_reason(const gocore_etcd_lock *lock);
 
@@ -3122,7 +3439,8 @@ int32_t gocore_etcd_lock_loss_reason(const gocore_etcd_lock *lock);
  * after `timeout_ms`. The latter is not an error: `*err` stays NULL. `timeout_ms`: 0 and GOCORE_ETCD_WAIT_FOREVER mean
  * no timeout. `cancel` may be NULL.
  *
- * Ownership: borrows `lock`, which another thread may free meanwhile; the caller frees `*err`. Threads: any; blocks.
+ * Ownership: borrows `lock`, which another thread may free meanwhile; the caller frees `*err`.
+ * Threads: any; blocks.
  * Errors: INVALID_ARGUMENT; CANCELLED. Since 0.1.
  */
 gocore_etcd_status gocore_etcd_lock_wait_lost(gocore_etcd_lock *lock,
@@ -3135,9 +3453,10 @@ gocore_etcd_status gocore_etcd_lock_wait_lost(gocore_etcd_lock *lock,
  *
  * `timeout_ms`: 0 is the client's request timeout, which is also the maximum.
  *
- * Ownership: borrows `lock`; the caller frees `*err`. Threads: any; blocks for one request. Errors: INVALID_ARGUMENT;
- * LOST if it had been lost before; UNAVAILABLE or DEADLINE_EXCEEDED if etcd is unavailable: the lock is then released
- * in the background, and another call waits for that; CLOSED. Since 0.1.
+ * Ownership: borrows `lock`; the caller frees `*err`.
+ * Threads: any; blocks for one request.
+ * Errors: INVALID_ARGUMENT; LOST if it had been lost before; UNAVAILABLE or DEADLINE_EXCEEDED if etcd is unavailable:
+ *   the lock is then released in the background, and another call waits for that; CLOSED. Since 0.1.
  */
 gocore_etcd_status gocore_etcd_lock_unlock(gocore_etcd_lock *lock,
                                            int64_t timeout_ms,
@@ -3148,9 +3467,10 @@ gocore_etcd_status gocore_etcd_lock_unlock(gocore_etcd_lock *lock,
  *
  * `options` may be NULL. `timeout_ms`: 0 is the client's request timeout.
  *
- * Ownership: borrows `lock`; the caller frees `*err`. Threads: any; blocks for one request. Errors: LOST if the lock
- * is not held, according to this client or to etcd: nothing was written then, unless gocore_etcd_error_maybe_applied
- * is true; otherwise those of gocore_etcd_kv_put. Since 0.1.
+ * Ownership: borrows `lock`; the caller frees `*err`.
+ * Threads: any; blocks for one request.
+ * Errors: LOST if the lock is not held, according to this client or to etcd: nothing was written then, unless
+ *   gocore_etcd_error_maybe_applied is true; otherwise those of gocore_etcd_kv_put. Since 0.1.
  */
 gocore_etcd_status gocore_etcd_lock_put(gocore_etcd_lock *lock,
                                         const void *key,
@@ -3165,7 +3485,9 @@ gocore_etcd_status gocore_etcd_lock_put(gocore_etcd_lock *lock,
 /* Frees a lock. If it is held, it is released in the background; gocore_etcd_client_close waits for that. NULL is
  * allowed.
  *
- * Ownership: takes `lock`. Threads: any; never waits. Errors: none; in a forked child it does nothing. Since 0.1.
+ * Ownership: takes `lock`.
+ * Threads: any; never waits.
+ * Errors: none; in a forked child it does nothing. Since 0.1.
  */
 void gocore_etcd_lock_free(gocore_etcd_lock *lock);
 
@@ -3191,9 +3513,10 @@ typedef void (*gocore_etcd_lock_callback)(void *user_data,
  * The client's handle may be freed while the call is in flight.
  *
  * Ownership: the callback owns its lock and error; `user_data` is freed by `user_free` after the callback, or before
- * this returns an error; the caller frees `*err`. Threads: any; never waits. Errors: INVALID_ARGUMENT; CLOSED if the
- * client is already closed; RESOURCE_EXHAUSTED if the system provides no thread. After an error the callback never
- * runs. Since 0.1.
+ *   this returns an error; the caller frees `*err`.
+ * Threads: any; never waits.
+ * Errors: INVALID_ARGUMENT; CLOSED if the client is already closed; RESOURCE_EXHAUSTED if the system provides no
+ *   thread. After an error the callback never runs. Since 0.1.
  */
 gocore_etcd_status gocore_etcd_lock_acquire_async(gocore_etcd_client *client,
                                                   const char *key,
@@ -3211,9 +3534,10 @@ gocore_etcd_status gocore_etcd_lock_acquire_async(gocore_etcd_client *client,
  * The other parameters are those of gocore_etcd_lock_unlock.
  *
  * Ownership: borrows `lock`, which the caller must still free and may free at once; the callback owns its error;
- * `user_data` is freed by `user_free` after the callback, or before this returns an error; the caller frees `*err`.
- * Threads: any; never waits. Errors: INVALID_ARGUMENT; RESOURCE_EXHAUSTED if the system provides no thread. After an
- * error the callback never runs. Since 0.2.
+ *   `user_data` is freed by `user_free` after the callback, or before this returns an error; the caller frees `*err`.
+ * Threads: any; never waits.
+ * Errors: INVALID_ARGUMENT; RESOURCE_EXHAUSTED if the system provides no thread. After an error the callback never
+ *   runs. Since 0.2.
  */
 gocore_etcd_status gocore_etcd_lock_unlock_async(gocore_etcd_lock *lock,
                                                  int64_t timeout_ms,
@@ -3227,8 +3551,9 @@ gocore_etcd_status gocore_etcd_lock_unlock_async(gocore_etcd_lock *lock,
  * `*subscription` is the subscription.
  *
  * Ownership: the caller frees `*subscription` (which ends it) and `*err`; `user_data` is freed by `user_free`.
- * Threads: any; never waits. The subscription does not keep the lock held. Errors: INVALID_ARGUMENT;
- * RESOURCE_EXHAUSTED if the system provides no thread. After an error the callback never runs. Since 0.1.
+ * Threads: any; never waits. The subscription does not keep the lock held.
+ * Errors: INVALID_ARGUMENT; RESOURCE_EXHAUSTED if the system provides no thread. After an error the callback never
+ *   runs. Since 0.1.
  */
 gocore_etcd_status gocore_etcd_lock_on_lost(gocore_etcd_lock *lock,
                                             gocore_etcd_lost_callback callback,
@@ -3246,16 +3571,18 @@ gocore_etcd_status gocore_etcd_lock_on_lost(gocore_etcd_lock *lock,
 /* The key for a condition with GOCORE_ETCD_TARGET_GUARD, which holds for as long as this lock is held. Its `number`
  * is gocore_etcd_lock_token.
  *
- * Ownership: the caller frees the result with gocore_etcd_string_free; NULL if `lock` is NULL. Threads: any; never
- * waits. Errors: none. Since 0.3.
+ * Ownership: the caller frees the result with gocore_etcd_string_free; NULL if `lock` is NULL.
+ * Threads: any; never waits.
+ * Errors: none. Since 0.3.
  */
 char *gocore_etcd_lock_guard_key(const gocore_etcd_lock *lock);
 
 /* The key for a condition with GOCORE_ETCD_TARGET_GUARD, which holds for as long as this leadership is held. Its
  * `number` is gocore_etcd_leadership_token.
  *
- * Ownership: the caller frees the result with gocore_etcd_string_free; NULL if `leadership` is NULL. Threads: any;
- * never waits. Errors: none. Since 0.3.
+ * Ownership: the caller frees the result with gocore_etcd_string_free; NULL if `leadership` is NULL.
+ * Threads: any; never waits.
+ * Errors: none. Since 0.3.
  */
 char *gocore_etcd_leadership_guard_key(const gocore_etcd_leadership *leadership);
 
@@ -3279,8 +3606,9 @@ typedef void (*gocore_etcd_contenders_callback)(void *user_data,
  *
  * `timeout_ms`: 0 is the client's request timeout for each request.
  *
- * Ownership: the caller frees `*listing` and `*err`. Threads: any; blocks for a few requests. Errors:
- * INVALID_ARGUMENT; UNAVAILABLE; DEADLINE_EXCEEDED; PERMISSION_DENIED; CLOSED. Since 0.3.
+ * Ownership: the caller frees `*listing` and `*err`.
+ * Threads: any; blocks for a few requests.
+ * Errors: INVALID_ARGUMENT; UNAVAILABLE; DEADLINE_EXCEEDED; PERMISSION_DENIED; CLOSED. Since 0.3.
  */
 gocore_etcd_status gocore_etcd_contenders_list(gocore_etcd_client *client,
                                                const char *name,
@@ -3293,10 +3621,11 @@ gocore_etcd_status gocore_etcd_contenders_list(gocore_etcd_client *client,
  *
  * The other parameters are those of gocore_etcd_contenders_list.
  *
- * Ownership: the callback owns its listing and error; `user_data` is freed by `user_free` after the callback, or
- * before this returns an error; the caller frees `*err`. Threads: any; never waits. Errors: INVALID_ARGUMENT; CLOSED
- * if the client is already closed; RESOURCE_EXHAUSTED if the system provides no thread. After an error the callback
- * never runs. Since 0.3.
+ * Ownership: the callback owns its listing and error; `user_data` is freed by `user_free` after the callback, or before
+ *   this returns an error; the caller frees `*err`.
+ * Threads: any; never waits.
+ * Errors: INVALID_ARGUMENT; CLOSED if the client is already closed; RESOURCE_EXHAUSTED if the system provides no
+ *   thread. After an error the callback never runs. Since 0.3.
  */
 gocore_etcd_status gocore_etcd_contenders_list_async(gocore_etcd_client *client,
                                                      const char *name,
@@ -3308,64 +3637,83 @@ gocore_etcd_status gocore_etcd_contenders_list_async(gocore_etcd_client *client,
 
 /* The number of contenders.
  *
- * Ownership: borrows `listing`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.3.
+ * Ownership: borrows `listing`; returns 0 if it is NULL.
+ * Threads: any.
+ * Errors: none. Since 0.3.
  */
 size_t gocore_etcd_contender_listing_len(const gocore_etcd_contender_listing *listing);
 
 /* The contender at `index`, or NULL beyond the last.
  *
- * Ownership: borrowed from `listing`; NULL if `listing` is NULL. Threads: any. Errors: none. Since 0.3.
+ * Ownership: borrowed from `listing`; NULL if `listing` is NULL.
+ * Threads: any.
+ * Errors: none. Since 0.3.
  */
 const gocore_etcd_contender *gocore_etcd_contender_listing_contender(const gocore_etcd_contender_listing *listing,
                                                                             size_t index);
 
 /* Frees a listing and its contenders. NULL is allowed.
  *
- * Ownership: takes `listing`. Threads: any. Errors: none. Since 0.3.
+ * Ownership: takes `listing`.
+ * Threads: any.
+ * Errors: none. Since 0.3.
  */
 void gocore_etcd_contender_listing_free(gocore_etcd_contender_listing *listing);
 
 /* Whether it contends in an election. False for a lock.
  *
- * Ownership: borrows `contender`; returns false if it is NULL. Threads: any. Errors: none. Since 0.3.
+ * Ownership: borrows `contender`; returns false if it is NULL.
+ * Threads: any.
+ * Errors: none. Since 0.3.
  */
 bool gocore_etcd_contender_is_candidate(const gocore_etcd_contender *contender);
 
 /* Whether it holds the lock or leads. False if it waits.
  *
- * Ownership: borrows `contender`; returns false if it is NULL. Threads: any. Errors: none. Since 0.3.
+ * Ownership: borrows `contender`; returns false if it is NULL.
+ * Threads: any.
+ * Errors: none. Since 0.3.
  */
 bool gocore_etcd_contender_holds(const gocore_etcd_contender *contender);
 
 /* Whether it shares the lock with other holders: a reader, or a contender whose limit of holders is above 1.
  *
- * Ownership: borrows `contender`; returns false if it is NULL. Threads: any. Errors: none. Since 0.3.
+ * Ownership: borrows `contender`; returns false if it is NULL.
+ * Threads: any.
+ * Errors: none. Since 0.3.
  */
 bool gocore_etcd_contender_shared(const gocore_etcd_contender *contender);
 
 /* The limit of simultaneous holders that it has asked for, if that is above 1. Otherwise 0.
  *
- * Ownership: borrows `contender`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.3.
+ * Ownership: borrows `contender`; returns 0 if it is NULL.
+ * Threads: any.
+ * Errors: none. Since 0.3.
  */
 int64_t gocore_etcd_contender_limit(const gocore_etcd_contender *contender);
 
 /* What a candidate campaigns with. Empty for locks. `*len` (which may be NULL) is its length.
  *
  * Ownership: a UTF-8 string that lives as long as the listing of `contender`; NULL and 0 if `contender` is NULL.
- * Threads: any. Errors: none. Since 0.3.
+ * Threads: any.
+ * Errors: none. Since 0.3.
  */
 const char *gocore_etcd_contender_identity(const gocore_etcd_contender *contender,
                                            size_t *len);
 
 /* The fencing token that it has, or will have once it holds.
  *
- * Ownership: borrows `contender`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.3.
+ * Ownership: borrows `contender`; returns 0 if it is NULL.
+ * Threads: any.
+ * Errors: none. Since 0.3.
  */
 int64_t gocore_etcd_contender_token(const gocore_etcd_contender *contender);
 
 /* The id of its lease.
  *
- * Ownership: borrows `contender`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.3.
+ * Ownership: borrows `contender`; returns 0 if it is NULL.
+ * Threads: any.
+ * Errors: none. Since 0.3.
  */
 int64_t gocore_etcd_contender_lease(const gocore_etcd_contender *contender);
 
@@ -3373,7 +3721,8 @@ int64_t gocore_etcd_contender_lease(const gocore_etcd_contender *contender);
  * (which may be NULL) is its length.
  *
  * Ownership: a UTF-8 string that lives as long as the listing of `contender`; NULL and 0 if `contender` is NULL.
- * Threads: any. Errors: none. Since 0.3.
+ * Threads: any.
+ * Errors: none. Since 0.3.
  */
 const char *gocore_etcd_contender_host(const gocore_etcd_contender *contender,
                                        size_t *len);
@@ -3381,20 +3730,25 @@ const char *gocore_etcd_contender_host(const gocore_etcd_contender *contender,
 /* The name of its program. Empty if it is unknown. `*len` (which may be NULL) is its length.
  *
  * Ownership: a UTF-8 string that lives as long as the listing of `contender`; NULL and 0 if `contender` is NULL.
- * Threads: any. Errors: none. Since 0.3.
+ * Threads: any.
+ * Errors: none. Since 0.3.
  */
 const char *gocore_etcd_contender_program(const gocore_etcd_contender *contender,
                                           size_t *len);
 
 /* The id of its process. 0 if it is unknown.
  *
- * Ownership: borrows `contender`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.3.
+ * Ownership: borrows `contender`; returns 0 if it is NULL.
+ * Threads: any.
+ * Errors: none. Since 0.3.
  */
 int64_t gocore_etcd_contender_pid(const gocore_etcd_contender *contender);
 
 /* When its session started, in milliseconds since 1970. 0 if it is unknown.
  *
- * Ownership: borrows `contender`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.3.
+ * Ownership: borrows `contender`; returns 0 if it is NULL.
+ * Threads: any.
+ * Errors: none. Since 0.3.
  */
 int64_t gocore_etcd_contender_since_ms(const gocore_etcd_contender *contender);
 
@@ -3446,9 +3800,10 @@ typedef void (*gocore_etcd_once_callback)(void *user_data,
  * the lock `name`. The job can then still be started in this period. `timeout_ms`: 0 is the client's request timeout,
  * which is also the maximum.
  *
- * Ownership: the caller frees `*run` and `*err`. Threads: any; blocks for a few requests. Errors: INVALID_ARGUMENT;
- * MALFORMED if the job's record cannot be read or is due more than 5 minutes in the future; UNAVAILABLE,
- * DEADLINE_EXCEEDED or LOST, after which the period may count as interrupted; CLOSED. Since 0.3.
+ * Ownership: the caller frees `*run` and `*err`.
+ * Threads: any; blocks for a few requests.
+ * Errors: INVALID_ARGUMENT; MALFORMED if the job's record cannot be read or is due more than 5 minutes in the future;
+ *   UNAVAILABLE, DEADLINE_EXCEEDED or LOST, after which the period may count as interrupted; CLOSED. Since 0.3.
  */
 gocore_etcd_status gocore_etcd_job_once(gocore_etcd_client *client,
                                         const char *name,
@@ -3463,9 +3818,10 @@ gocore_etcd_status gocore_etcd_job_once(gocore_etcd_client *client,
  * The other parameters are those of gocore_etcd_job_once.
  *
  * Ownership: the callback owns its run and error; `user_data` is freed by `user_free` after the callback, or before
- * this returns an error; the caller frees `*err`. Threads: any; never waits. Errors: INVALID_ARGUMENT; CLOSED if the
- * client is already closed; RESOURCE_EXHAUSTED if the system provides no thread. After an error the callback never
- * runs. Since 0.3.
+ *   this returns an error; the caller frees `*err`.
+ * Threads: any; never waits.
+ * Errors: INVALID_ARGUMENT; CLOSED if the client is already closed; RESOURCE_EXHAUSTED if the system provides no
+ *   thread. After an error the callback never runs. Since 0.3.
  */
 gocore_etcd_status gocore_etcd_job_once_async(gocore_etcd_client *client,
                                               const char *name,
@@ -3478,20 +3834,26 @@ gocore_etcd_status gocore_etcd_job_once_async(gocore_etcd_client *client,
 
 /* The due time that this run is for, in milliseconds since 1970.
  *
- * Ownership: borrows `run`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.3.
+ * Ownership: borrows `run`; returns 0 if it is NULL.
+ * Threads: any.
+ * Errors: none. Since 0.3.
  */
 int64_t gocore_etcd_run_due_ms(const gocore_etcd_run *run);
 
 /* 1 for the first run of this due time, and more for retries.
  *
- * Ownership: borrows `run`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.3.
+ * Ownership: borrows `run`; returns 0 if it is NULL.
+ * Threads: any.
+ * Errors: none. Since 0.3.
  */
 int64_t gocore_etcd_run_attempt(const gocore_etcd_run *run);
 
 /* A handle of the run's lock, for its fencing token, guarded writes and its loss.
  *
  * Ownership: the caller frees the result with gocore_etcd_lock_free. A run that was not finished holds the lock until
- * both handles are freed. NULL if `run` is NULL. Threads: any. Errors: none; NULL in a forked child. Since 0.3.
+ *   both handles are freed. NULL if `run` is NULL.
+ * Threads: any.
+ * Errors: none; NULL in a forked child. Since 0.3.
  */
 gocore_etcd_lock *gocore_etcd_run_lock(const gocore_etcd_run *run);
 
@@ -3504,9 +3866,10 @@ gocore_etcd_lock *gocore_etcd_run_lock(const gocore_etcd_run *run);
  * If etcd does not answer in time, the result is written in the background for as long as the lock is held, also after
  * the run was freed. Another call waits for that. Closing the client leaves it the time that closing may take.
  *
- * Ownership: borrows `run`; the caller frees `*err`. Threads: any; blocks for two requests. Errors: INVALID_ARGUMENT;
- * LOST if the lock was lost or released before; UNAVAILABLE or DEADLINE_EXCEEDED if etcd is unavailable; CLOSED. If
- * the result may not have been recorded in the end, a warning is logged. Since 0.3.
+ * Ownership: borrows `run`; the caller frees `*err`.
+ * Threads: any; blocks for two requests.
+ * Errors: INVALID_ARGUMENT; LOST if the lock was lost or released before; UNAVAILABLE or DEADLINE_EXCEEDED if etcd is
+ *   unavailable; CLOSED. If the result may not have been recorded in the end, a warning is logged. Since 0.3.
  */
 gocore_etcd_status gocore_etcd_run_finish(gocore_etcd_run *run,
                                           const char *failure,
@@ -3519,9 +3882,10 @@ gocore_etcd_status gocore_etcd_run_finish(gocore_etcd_run *run,
  * The other parameters are those of gocore_etcd_run_finish.
  *
  * Ownership: borrows `run`, which the caller must still free and may free at once; the callback owns its error;
- * `user_data` is freed by `user_free` after the callback, or before this returns an error; the caller frees `*err`.
- * Threads: any; never waits. Errors: INVALID_ARGUMENT; RESOURCE_EXHAUSTED if the system provides no thread. After an
- * error the callback never runs. Since 0.3.
+ *   `user_data` is freed by `user_free` after the callback, or before this returns an error; the caller frees `*err`.
+ * Threads: any; never waits.
+ * Errors: INVALID_ARGUMENT; RESOURCE_EXHAUSTED if the system provides no thread. After an error the callback never
+ *   runs. Since 0.3.
  */
 gocore_etcd_status gocore_etcd_run_finish_async(gocore_etcd_run *run,
                                                 const char *failure,
@@ -3534,7 +3898,9 @@ gocore_etcd_status gocore_etcd_run_finish_async(gocore_etcd_run *run,
 /* Frees a run. If it was not finished, its lock is released in the background, and it counts as interrupted. NULL is
  * allowed.
  *
- * Ownership: takes `run`. Threads: any; never waits. Errors: none; in a forked child it does nothing. Since 0.3.
+ * Ownership: takes `run`.
+ * Threads: any; never waits.
+ * Errors: none; in a forked child it does nothing. Since 0.3.
  */
 void gocore_etcd_run_free(gocore_etcd_run *run);
 
@@ -3568,8 +3934,9 @@ typedef void (*gocore_etcd_jobs_callback)(void *user_data,
  *
  * `timeout_ms`: 0 is the client's request timeout for each request.
  *
- * Ownership: the caller frees `*listing` and `*err`. Threads: any; blocks for a few requests. Errors:
- * INVALID_ARGUMENT; UNAVAILABLE; DEADLINE_EXCEEDED; PERMISSION_DENIED; CLOSED. Since 0.3.
+ * Ownership: the caller frees `*listing` and `*err`.
+ * Threads: any; blocks for a few requests.
+ * Errors: INVALID_ARGUMENT; UNAVAILABLE; DEADLINE_EXCEEDED; PERMISSION_DENIED; CLOSED. Since 0.3.
  */
 gocore_etcd_status gocore_etcd_jobs_list(gocore_etcd_client *client,
                                          int64_t timeout_ms,
@@ -3581,10 +3948,11 @@ gocore_etcd_status gocore_etcd_jobs_list(gocore_etcd_client *client,
  *
  * The other parameters are those of gocore_etcd_jobs_list.
  *
- * Ownership: the callback owns its listing and error; `user_data` is freed by `user_free` after the callback, or
- * before this returns an error; the caller frees `*err`. Threads: any; never waits. Errors: INVALID_ARGUMENT; CLOSED
- * if the client is already closed; RESOURCE_EXHAUSTED if the system provides no thread. After an error the callback
- * never runs. Since 0.3.
+ * Ownership: the callback owns its listing and error; `user_data` is freed by `user_free` after the callback, or before
+ *   this returns an error; the caller frees `*err`.
+ * Threads: any; never waits.
+ * Errors: INVALID_ARGUMENT; CLOSED if the client is already closed; RESOURCE_EXHAUSTED if the system provides no
+ *   thread. After an error the callback never runs. Since 0.3.
  */
 gocore_etcd_status gocore_etcd_jobs_list_async(gocore_etcd_client *client,
                                                int64_t timeout_ms,
@@ -3595,26 +3963,33 @@ gocore_etcd_status gocore_etcd_jobs_list_async(gocore_etcd_client *client,
 
 /* The number of jobs.
  *
- * Ownership: borrows `listing`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.3.
+ * Ownership: borrows `listing`; returns 0 if it is NULL.
+ * Threads: any.
+ * Errors: none. Since 0.3.
  */
 size_t gocore_etcd_job_listing_len(const gocore_etcd_job_listing *listing);
 
 /* The job at `index`, or NULL beyond the last.
  *
- * Ownership: borrowed from `listing`; NULL if `listing` is NULL. Threads: any. Errors: none. Since 0.3.
+ * Ownership: borrowed from `listing`; NULL if `listing` is NULL.
+ * Threads: any.
+ * Errors: none. Since 0.3.
  */
 const gocore_etcd_job *gocore_etcd_job_listing_job(const gocore_etcd_job_listing *listing,
                                                           size_t index);
 
 /* Frees a listing and its jobs. NULL is allowed.
  *
- * Ownership: takes `listing`. Threads: any. Errors: none. Since 0.3.
+ * Ownership: takes `listing`.
+ * Threads: any.
+ * Errors: none. Since 0.3.
  */
 void gocore_etcd_job_listing_free(gocore_etcd_job_listing *listing);
 
 /* The name of the job. `*len` (which may be NULL) is its length.
  *
- * Ownership: a UTF-8 string that lives as long as the listing of `job`; NULL and 0 if `job` is NULL. Threads: any.
+ * Ownership: a UTF-8 string that lives as long as the listing of `job`; NULL and 0 if `job` is NULL.
+ * Threads: any.
  * Errors: none. Since 0.3.
  */
 const char *gocore_etcd_job_name(const gocore_etcd_job *job,
@@ -3622,19 +3997,24 @@ const char *gocore_etcd_job_name(const gocore_etcd_job *job,
 
 /* The due time of the run, in milliseconds since 1970.
  *
- * Ownership: borrows `job`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.3.
+ * Ownership: borrows `job`; returns 0 if it is NULL.
+ * Threads: any.
+ * Errors: none. Since 0.3.
  */
 int64_t gocore_etcd_job_due_ms(const gocore_etcd_job *job);
 
 /* GOCORE_ETCD_JOB_RUNNING, _SUCCEEDED, _FAILED or _INTERRUPTED.
  *
- * Ownership: borrows `job`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.3.
+ * Ownership: borrows `job`; returns 0 if it is NULL.
+ * Threads: any.
+ * Errors: none. Since 0.3.
  */
 int32_t gocore_etcd_job_state(const gocore_etcd_job *job);
 
 /* Why the run failed. Empty in other states. `*len` (which may be NULL) is its length.
  *
- * Ownership: a UTF-8 string that lives as long as the listing of `job`; NULL and 0 if `job` is NULL. Threads: any.
+ * Ownership: a UTF-8 string that lives as long as the listing of `job`; NULL and 0 if `job` is NULL.
+ * Threads: any.
  * Errors: none. Since 0.3.
  */
 const char *gocore_etcd_job_reason(const gocore_etcd_job *job,
@@ -3642,13 +4022,16 @@ const char *gocore_etcd_job_reason(const gocore_etcd_job *job,
 
 /* 1 for the first run of this due time.
  *
- * Ownership: borrows `job`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.3.
+ * Ownership: borrows `job`; returns 0 if it is NULL.
+ * Threads: any.
+ * Errors: none. Since 0.3.
  */
 int64_t gocore_etcd_job_attempt(const gocore_etcd_job *job);
 
 /* The name of the host that ran it. Empty if it is unknown. `*len` (which may be NULL) is its length.
  *
- * Ownership: a UTF-8 string that lives as long as the listing of `job`; NULL and 0 if `job` is NULL. Threads: any.
+ * Ownership: a UTF-8 string that lives as long as the listing of `job`; NULL and 0 if `job` is NULL.
+ * Threads: any.
  * Errors: none. Since 0.3.
  */
 const char *gocore_etcd_job_host(const gocore_etcd_job *job,
@@ -3656,25 +4039,33 @@ const char *gocore_etcd_job_host(const gocore_etcd_job *job,
 
 /* The id of the process that ran it.
  *
- * Ownership: borrows `job`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.3.
+ * Ownership: borrows `job`; returns 0 if it is NULL.
+ * Threads: any.
+ * Errors: none. Since 0.3.
  */
 int64_t gocore_etcd_job_pid(const gocore_etcd_job *job);
 
 /* When the run started, in milliseconds since 1970 by the clock of its host.
  *
- * Ownership: borrows `job`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.3.
+ * Ownership: borrows `job`; returns 0 if it is NULL.
+ * Threads: any.
+ * Errors: none. Since 0.3.
  */
 int64_t gocore_etcd_job_started_ms(const gocore_etcd_job *job);
 
 /* How long the run took. 0 while it runs, and if it was interrupted.
  *
- * Ownership: borrows `job`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.3.
+ * Ownership: borrows `job`; returns 0 if it is NULL.
+ * Threads: any.
+ * Errors: none. Since 0.3.
  */
 int64_t gocore_etcd_job_duration_ms(const gocore_etcd_job *job);
 
 /* The fencing token of the run's lock.
  *
- * Ownership: borrows `job`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.3.
+ * Ownership: borrows `job`; returns 0 if it is NULL.
+ * Threads: any.
+ * Errors: none. Since 0.3.
  */
 int64_t gocore_etcd_job_token(const gocore_etcd_job *job);
 
@@ -3717,8 +4108,9 @@ typedef struct gocore_etcd_descriptor {
 /* Creates an instance from a description, for example to report the result of a call if the program has kept only the
  * strings of an instance. `*instance` is the instance.
  *
- * Ownership: the caller frees `*instance` and `*err`; `descriptor` is only read during the call. Threads: any; never
- * waits. Errors: INVALID_ARGUMENT. Since 0.2.
+ * Ownership: the caller frees `*instance` and `*err`; `descriptor` is only read during the call.
+ * Threads: any; never waits.
+ * Errors: INVALID_ARGUMENT. Since 0.2.
  */
 gocore_etcd_status gocore_etcd_instance_new(const gocore_etcd_descriptor *descriptor,
                                             gocore_etcd_instance **instance,
@@ -3727,26 +4119,34 @@ gocore_etcd_status gocore_etcd_instance_new(const gocore_etcd_descriptor *descri
 /* The name of the service. `*len` (which may be NULL) is its length.
  *
  * Ownership: a UTF-8 string that lives as long as `instance`. It ends with NUL, and contains further NULs only if
- * another program has written them. NULL and 0 if `instance` is NULL. Threads: any. Errors: none. Since 0.2.
+ *   another program has written them. NULL and 0 if `instance` is NULL.
+ * Threads: any.
+ * Errors: none. Since 0.2.
  */
 const char *gocore_etcd_instance_name(const gocore_etcd_instance *instance,
                                       size_t *len);
 
 /* The id of the instance within the service. `*len` (which may be NULL) is its length.
  *
- * Ownership: as for gocore_etcd_instance_name. Threads: any. Errors: none. Since 0.2.
+ * Ownership: as for gocore_etcd_instance_name.
+ * Threads: any.
+ * Errors: none. Since 0.2.
  */
 const char *gocore_etcd_instance_id(const gocore_etcd_instance *instance, size_t *len);
 
 /* Where the instance can be reached, usually "host:port". `*len` (which may be NULL) is its length.
  *
- * Ownership: as for gocore_etcd_instance_name. Threads: any. Errors: none. Since 0.2.
+ * Ownership: as for gocore_etcd_instance_name.
+ * Threads: any.
+ * Errors: none. Since 0.2.
  */
 const char *gocore_etcd_instance_address(const gocore_etcd_instance *instance, size_t *len);
 
 /* The value of the metadata entry `key`, or NULL if there is none. `*len` (which may be NULL) is its length.
  *
- * Ownership: as for gocore_etcd_instance_name. Threads: any. Errors: none; NULL if `key` is NULL. Since 0.2.
+ * Ownership: as for gocore_etcd_instance_name.
+ * Threads: any.
+ * Errors: none; NULL if `key` is NULL. Since 0.2.
  */
 const char *gocore_etcd_instance_metadata(const gocore_etcd_instance *instance,
                                           const char *key,
@@ -3754,14 +4154,18 @@ const char *gocore_etcd_instance_metadata(const gocore_etcd_instance *instance,
 
 /* The number of metadata entries.
  *
- * Ownership: borrows `instance`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.2.
+ * Ownership: borrows `instance`; returns 0 if it is NULL.
+ * Threads: any.
+ * Errors: none. Since 0.2.
  */
 size_t gocore_etcd_instance_metadata_len(const gocore_etcd_instance *instance);
 
 /* The key of the metadata entry at `index`, or NULL beyond the last. Entries are sorted by key. `*len` (which may be
  * NULL) is its length.
  *
- * Ownership: as for gocore_etcd_instance_name. Threads: any. Errors: none. Since 0.2.
+ * Ownership: as for gocore_etcd_instance_name.
+ * Threads: any.
+ * Errors: none. Since 0.2.
  */
 const char *gocore_etcd_instance_metadata_key(const gocore_etcd_instance *instance,
                                               size_t index,
@@ -3769,7 +4173,9 @@ const char *gocore_etcd_instance_metadata_key(const gocore_etcd_instance *instan
 
 /* The value of the metadata entry at `index`, or NULL beyond the last. `*len` (which may be NULL) is its length.
  *
- * Ownership: as for gocore_etcd_instance_name. Threads: any. Errors: none. Since 0.2.
+ * Ownership: as for gocore_etcd_instance_name.
+ * Threads: any.
+ * Errors: none. Since 0.2.
  */
 const char *gocore_etcd_instance_metadata_value(const gocore_etcd_instance *instance,
                                                 size_t index,
@@ -3778,14 +4184,18 @@ const char *gocore_etcd_instance_metadata_value(const gocore_etcd_instance *inst
 /* A second handle of the same instance, for callers that want to keep it longer than the callback or the listing. The
  * content is shared, not copied. Returns NULL for NULL.
  *
- * Ownership: the caller frees the result with gocore_etcd_instance_free. Threads: any. Errors: none. Since 0.2.
+ * Ownership: the caller frees the result with gocore_etcd_instance_free.
+ * Threads: any.
+ * Errors: none. Since 0.2.
  */
 gocore_etcd_instance *gocore_etcd_instance_clone(const gocore_etcd_instance *instance);
 
 /* Frees an instance. Instances that are borrowed from a listing, an event or a callback must not be freed. NULL is
  * allowed.
  *
- * Ownership: takes `instance`. Threads: any. Errors: none. Since 0.2.
+ * Ownership: takes `instance`.
+ * Threads: any.
+ * Errors: none. Since 0.2.
  */
 void gocore_etcd_instance_free(gocore_etcd_instance *instance);
 
@@ -3864,9 +4274,10 @@ typedef void (*gocore_etcd_registration_callback)(void *user_data,
  *
  * Cost: two requests; then one message every third of the TTL.
  *
- * Ownership: the caller frees `*registration` and `*err`; `descriptor` is only read during the call. Threads: any;
- * blocks for a few requests. Errors: INVALID_ARGUMENT; ALREADY_EXISTS if `exclusive` is set and the id is taken;
- * DEADLINE_EXCEEDED if etcd is unavailable; PERMISSION_DENIED; RESOURCE_EXHAUSTED; CLOSED. Since 0.2.
+ * Ownership: the caller frees `*registration` and `*err`; `descriptor` is only read during the call.
+ * Threads: any; blocks for a few requests.
+ * Errors: INVALID_ARGUMENT; ALREADY_EXISTS if `exclusive` is set and the id is taken; DEADLINE_EXCEEDED if etcd is
+ *   unavailable; PERMISSION_DENIED; RESOURCE_EXHAUSTED; CLOSED. Since 0.2.
  */
 gocore_etcd_status gocore_etcd_registry_register(gocore_etcd_client *client,
                                                  const gocore_etcd_descriptor *descriptor,
@@ -3883,9 +4294,10 @@ gocore_etcd_status gocore_etcd_registry_register(gocore_etcd_client *client,
  * in flight.
  *
  * Ownership: the callback owns its registration and error; `user_data` is freed by `user_free` after the callback, or
- * before this returns an error; `descriptor` is only read during the call; the caller frees `*err`. Threads: any;
- * never waits. Errors: INVALID_ARGUMENT; CLOSED if the client is already closed; RESOURCE_EXHAUSTED if the system
- * provides no thread. After an error the callback never runs. Since 0.2.
+ *   before this returns an error; `descriptor` is only read during the call; the caller frees `*err`.
+ * Threads: any; never waits.
+ * Errors: INVALID_ARGUMENT; CLOSED if the client is already closed; RESOURCE_EXHAUSTED if the system provides no
+ *   thread. After an error the callback never runs. Since 0.2.
  */
 gocore_etcd_status gocore_etcd_registry_register_async(gocore_etcd_client *client,
                                                        const gocore_etcd_descriptor *descriptor,
@@ -3939,8 +4351,9 @@ typedef struct gocore_etcd_descriptor_update {
 
 /* The full key of the instance in etcd, for reading and watching keys.
  *
- * Ownership: a string that lives as long as `registration`; NULL if `registration` is NULL. Threads: any. Errors:
- * none. Since 0.2.
+ * Ownership: a string that lives as long as `registration`; NULL if `registration` is NULL.
+ * Threads: any.
+ * Errors: none. Since 0.2.
  */
 const char *gocore_etcd_registration_key(const gocore_etcd_registration *registration);
 
@@ -3948,22 +4361,26 @@ const char *gocore_etcd_registration_key(const gocore_etcd_registration *registr
  * result does not change when the registration is updated later.
  *
  * Ownership: the caller frees the result with gocore_etcd_instance_free; it outlives `registration`; NULL if
- * `registration` is NULL. Threads: any; never waits. Errors: none; NULL in a forked child. Since 0.2.
+ *   `registration` is NULL.
+ * Threads: any; never waits.
+ * Errors: none; NULL in a forked child. Since 0.2.
  */
 gocore_etcd_instance *gocore_etcd_registration_info(const gocore_etcd_registration *registration);
 
 /* The id of the instance's current lease. It changes whenever the instance is registered again.
  *
- * Ownership: borrows `registration`; returns 0 if it is NULL. Threads: any; never waits. Errors: none; 0 in a forked
- * child. Since 0.2.
+ * Ownership: borrows `registration`; returns 0 if it is NULL.
+ * Threads: any; never waits.
+ * Errors: none; 0 in a forked child. Since 0.2.
  */
 int64_t gocore_etcd_registration_lease_id(const gocore_etcd_registration *registration);
 
 /* The current state: one of GOCORE_ETCD_REGISTRATION_…. This read compares clocks itself: a process that was stopped
  * for longer than the TTL sees GOCORE_ETCD_REGISTRATION_RECOVERING in its first read.
  *
- * Ownership: borrows `registration`; returns 0 if it is NULL. Threads: any; never waits. Errors: none; 0 in a forked
- * child. Since 0.2.
+ * Ownership: borrows `registration`; returns 0 if it is NULL.
+ * Threads: any; never waits.
+ * Errors: none; 0 in a forked child. Since 0.2.
  */
 int32_t gocore_etcd_registration_state(const gocore_etcd_registration *registration);
 
@@ -3972,10 +4389,11 @@ int32_t gocore_etcd_registration_state(const gocore_etcd_registration *registrat
  *
  * `timeout_ms`: 0 is the client's request timeout, which is also the maximum.
  *
- * Ownership: borrows `registration`; `update` is only read during the call; the caller frees `*err`. Threads: any;
- * blocks for one request. Errors: INVALID_ARGUMENT: nothing changes; DEADLINE_EXCEEDED if etcd is unavailable: the
- * change is kept and written as soon as etcd answers; CONFLICT if another process has taken over the id; CLOSED if it
- * was deregistered. Since 0.2.
+ * Ownership: borrows `registration`; `update` is only read during the call; the caller frees `*err`.
+ * Threads: any; blocks for one request.
+ * Errors: INVALID_ARGUMENT: nothing changes; DEADLINE_EXCEEDED if etcd is unavailable: the change is kept and written
+ *   as soon as etcd answers; CONFLICT if another process has taken over the id; CLOSED if it was deregistered. Since
+ *   0.2.
  */
 gocore_etcd_status gocore_etcd_registration_update(gocore_etcd_registration *registration,
                                                    const gocore_etcd_descriptor_update *update,
@@ -3989,9 +4407,10 @@ gocore_etcd_status gocore_etcd_registration_update(gocore_etcd_registration *reg
  * `timeout_ms`: 0 is the client's request timeout, which is also the maximum. Cost: one request; none if it is paused
  * already.
  *
- * Ownership: borrows `registration`; the caller frees `*err`. Threads: any; blocks for one request. Errors:
- * INVALID_ARGUMENT; DEADLINE_EXCEEDED if etcd is unavailable: the instance is removed as soon as etcd answers;
- * CONFLICT if another process has taken over the id; CLOSED if it was deregistered. Since 0.2.
+ * Ownership: borrows `registration`; the caller frees `*err`.
+ * Threads: any; blocks for one request.
+ * Errors: INVALID_ARGUMENT; DEADLINE_EXCEEDED if etcd is unavailable: the instance is removed as soon as etcd answers;
+ *   CONFLICT if another process has taken over the id; CLOSED if it was deregistered. Since 0.2.
  */
 gocore_etcd_status gocore_etcd_registration_pause(gocore_etcd_registration *registration,
                                                   int64_t timeout_ms,
@@ -4002,9 +4421,11 @@ gocore_etcd_status gocore_etcd_registration_pause(gocore_etcd_registration *regi
  * `timeout_ms`: 0 is the client's request timeout, which is also the maximum. Cost: one request; none if it is not
  * paused; one more if the lease has ended meanwhile.
  *
- * Ownership: borrows `registration`; the caller frees `*err`. Threads: any; blocks for one request. Errors:
- * INVALID_ARGUMENT; CONFLICT if another process has registered the id meanwhile, which keeps it; DEADLINE_EXCEEDED if
- * etcd is unavailable: the instance is written as soon as etcd answers; CLOSED if it was deregistered. Since 0.2.
+ * Ownership: borrows `registration`; the caller frees `*err`.
+ * Threads: any; blocks for one request.
+ * Errors: INVALID_ARGUMENT; CONFLICT if another process has registered the id meanwhile, which keeps it;
+ *   DEADLINE_EXCEEDED if etcd is unavailable: the instance is written as soon as etcd answers; CLOSED if it was
+ *   deregistered. Since 0.2.
  */
 gocore_etcd_status gocore_etcd_registration_resume(gocore_etcd_registration *registration,
                                                    int64_t timeout_ms,
@@ -4015,9 +4436,10 @@ gocore_etcd_status gocore_etcd_registration_resume(gocore_etcd_registration *reg
  *
  * `timeout_ms`: 0 is the client's request timeout, which is also the maximum.
  *
- * Ownership: borrows `registration`; the caller frees `*err`. Threads: any; blocks for one request. Errors:
- * INVALID_ARGUMENT; DEADLINE_EXCEEDED if etcd is unavailable: the removal continues in the background, and the lease
- * ends by itself after its TTL. Since 0.2.
+ * Ownership: borrows `registration`; the caller frees `*err`.
+ * Threads: any; blocks for one request.
+ * Errors: INVALID_ARGUMENT; DEADLINE_EXCEEDED if etcd is unavailable: the removal continues in the background, and the
+ *   lease ends by itself after its TTL. Since 0.2.
  */
 gocore_etcd_status gocore_etcd_registration_deregister(gocore_etcd_registration *registration,
                                                        int64_t timeout_ms,
@@ -4028,9 +4450,10 @@ gocore_etcd_status gocore_etcd_registration_deregister(gocore_etcd_registration 
  *
  * `timeout_ms`: 0 and GOCORE_ETCD_WAIT_FOREVER mean no timeout.
  *
- * Ownership: borrows `registration`; the caller frees `*err`. Threads: any, but not inside a callback or a
- * `user_free`; blocks. Errors: INVALID_ARGUMENT; WRONG_CONTEXT inside a callback or a `user_free`, and nothing is done
- * then; DEADLINE_EXCEEDED if a check still runs, but no further one begins. Since 0.3.
+ * Ownership: borrows `registration`; the caller frees `*err`.
+ * Threads: any, but not inside a callback or a `user_free`; blocks.
+ * Errors: INVALID_ARGUMENT; WRONG_CONTEXT inside a callback or a `user_free`, and nothing is done then;
+ *   DEADLINE_EXCEEDED if a check still runs, but no further one begins. Since 0.3.
  */
 gocore_etcd_status gocore_etcd_registration_cancel_wait(gocore_etcd_registration *registration,
                                                         int64_t timeout_ms,
@@ -4039,8 +4462,9 @@ gocore_etcd_status gocore_etcd_registration_cancel_wait(gocore_etcd_registration
 /* Frees a registration. If the instance is still registered, it is deregistered in the background;
  * gocore_etcd_client_close waits for that. No health check begins after this has returned. NULL is allowed.
  *
- * Ownership: takes `registration`. Threads: any; never waits. Errors: none; in a forked child it does nothing. Since
- * 0.2.
+ * Ownership: takes `registration`.
+ * Threads: any; never waits.
+ * Errors: none; in a forked child it does nothing. Since 0.2.
  */
 void gocore_etcd_registration_free(gocore_etcd_registration *registration);
 
@@ -4067,8 +4491,10 @@ typedef void (*gocore_etcd_registration_state_callback)(void *user_data, int32_t
  * subscription has ended.
  *
  * Ownership: borrows `registration`, which it does not keep registered; the caller frees `*subscription` (which ends
- * it) and `*err`; `user_data` is freed by `user_free`. Threads: any; never waits. Errors: INVALID_ARGUMENT;
- * RESOURCE_EXHAUSTED if the system provides no thread. After an error the callback never runs. Since 0.2.
+ *   it) and `*err`; `user_data` is freed by `user_free`.
+ * Threads: any; never waits.
+ * Errors: INVALID_ARGUMENT; RESOURCE_EXHAUSTED if the system provides no thread. After an error the callback never
+ *   runs. Since 0.2.
  */
 gocore_etcd_status gocore_etcd_registration_on_state(gocore_etcd_registration *registration,
                                                      gocore_etcd_registration_state_callback callback,
@@ -4083,10 +4509,11 @@ gocore_etcd_status gocore_etcd_registration_on_state(gocore_etcd_registration *r
  * The other parameters are those of gocore_etcd_registration_update.
  *
  * Ownership: borrows `registration`, which may be freed at once: it is then deregistered after the change; `update` is
- * only read during the call; the callback owns its error; `user_data` is freed by `user_free` after the callback, or
- * before this returns an error; the caller frees `*err`. Threads: any; never waits. Errors: INVALID_ARGUMENT: nothing
- * changes; RESOURCE_EXHAUSTED if the system provides no thread: the change is made nevertheless. After an error the
- * callback never runs. Since 0.2.
+ *   only read during the call; the callback owns its error; `user_data` is freed by `user_free` after the callback, or
+ *   before this returns an error; the caller frees `*err`.
+ * Threads: any; never waits.
+ * Errors: INVALID_ARGUMENT: nothing changes; RESOURCE_EXHAUSTED if the system provides no thread: the change is made
+ *   nevertheless. After an error the callback never runs. Since 0.2.
  */
 gocore_etcd_status gocore_etcd_registration_update_async(gocore_etcd_registration *registration,
                                                          const gocore_etcd_descriptor_update *update,
@@ -4102,10 +4529,11 @@ gocore_etcd_status gocore_etcd_registration_update_async(gocore_etcd_registratio
  * The other parameters are those of gocore_etcd_registration_pause.
  *
  * Ownership: borrows `registration`, which the caller must still free and may free at once: it is then deregistered;
- * the callback owns its error; `user_data` is freed by `user_free` after the callback, or before this returns an
- * error; the caller frees `*err`. Threads: any; never waits. Errors: INVALID_ARGUMENT: nothing changes;
- * RESOURCE_EXHAUSTED if the system provides no thread: the instance is removed nevertheless. After an error the
- * callback never runs. Since 0.2.
+ *   the callback owns its error; `user_data` is freed by `user_free` after the callback, or before this returns an
+ *   error; the caller frees `*err`.
+ * Threads: any; never waits.
+ * Errors: INVALID_ARGUMENT: nothing changes; RESOURCE_EXHAUSTED if the system provides no thread: the instance is
+ *   removed nevertheless. After an error the callback never runs. Since 0.2.
  */
 gocore_etcd_status gocore_etcd_registration_pause_async(gocore_etcd_registration *registration,
                                                         int64_t timeout_ms,
@@ -4120,8 +4548,9 @@ gocore_etcd_status gocore_etcd_registration_pause_async(gocore_etcd_registration
  * The other parameters are those of gocore_etcd_registration_resume.
  *
  * Ownership: borrows `registration`, as gocore_etcd_registration_pause_async does; the callback owns its error;
- * `user_data` is freed by `user_free` after the callback, or before this returns an error; the caller frees `*err`.
- * Threads: any; never waits. Errors: those of gocore_etcd_registration_pause_async. Since 0.2.
+ *   `user_data` is freed by `user_free` after the callback, or before this returns an error; the caller frees `*err`.
+ * Threads: any; never waits.
+ * Errors: those of gocore_etcd_registration_pause_async. Since 0.2.
  */
 gocore_etcd_status gocore_etcd_registration_resume_async(gocore_etcd_registration *registration,
                                                          int64_t timeout_ms,
@@ -4136,9 +4565,11 @@ gocore_etcd_status gocore_etcd_registration_resume_async(gocore_etcd_registratio
  * The other parameters are those of gocore_etcd_registration_deregister.
  *
  * Ownership: borrows `registration`, which the caller must still free and may free at once; the callback owns its
- * error; `user_data` is freed by `user_free` after the callback, or before this returns an error; the caller frees
- * `*err`. Threads: any; never waits. Errors: INVALID_ARGUMENT; RESOURCE_EXHAUSTED if the system provides no thread.
- * After an error the callback never runs. Since 0.2.
+ *   error; `user_data` is freed by `user_free` after the callback, or before this returns an error; the caller frees
+ *   `*err`.
+ * Threads: any; never waits.
+ * Errors: INVALID_ARGUMENT; RESOURCE_EXHAUSTED if the system provides no thread. After an error the callback never
+ *   runs. Since 0.2.
  */
 gocore_etcd_status gocore_etcd_registration_deregister_async(gocore_etcd_registration *registration,
                                                              int64_t timeout_ms,
@@ -4189,9 +4620,10 @@ typedef void (*gocore_etcd_publication_callback)(void *user_data,
  *
  * Cost: two requests; then one message every third of the TTL.
  *
- * Ownership: the caller frees `*publication` and `*err`. Threads: any; blocks for a few requests. Errors:
- * INVALID_ARGUMENT; ALREADY_EXISTS if `exclusive` is set and the key exists; DEADLINE_EXCEEDED if etcd is unavailable;
- * PERMISSION_DENIED; RESOURCE_EXHAUSTED; CLOSED. Since 0.3.
+ * Ownership: the caller frees `*publication` and `*err`.
+ * Threads: any; blocks for a few requests.
+ * Errors: INVALID_ARGUMENT; ALREADY_EXISTS if `exclusive` is set and the key exists; DEADLINE_EXCEEDED if etcd is
+ *   unavailable; PERMISSION_DENIED; RESOURCE_EXHAUSTED; CLOSED. Since 0.3.
  */
 gocore_etcd_status gocore_etcd_kv_publish(gocore_etcd_client *client,
                                           const void *key,
@@ -4209,8 +4641,9 @@ gocore_etcd_status gocore_etcd_kv_publish(gocore_etcd_client *client,
  * The other parameters are those of gocore_etcd_kv_publish. Timeout and closing are as for gocore_etcd_kv_get_async.
  *
  * Ownership: the callback owns its publication and error; `user_data` is freed by `user_free` after the callback, or
- * before this returns an error; the caller frees `*err`. Threads: any; never waits. Errors: those of
- * gocore_etcd_kv_get_async. Since 0.3.
+ *   before this returns an error; the caller frees `*err`.
+ * Threads: any; never waits.
+ * Errors: those of gocore_etcd_kv_get_async. Since 0.3.
  */
 gocore_etcd_status gocore_etcd_kv_publish_async(gocore_etcd_client *client,
                                                 const void *key,
@@ -4232,23 +4665,26 @@ gocore_etcd_status gocore_etcd_kv_publish_async(gocore_etcd_client *client,
 
 /* The key. `*len` (which may be NULL) is its length. Not NUL-terminated.
  *
- * Ownership: bytes that live as long as `publication`; NULL and 0 if `publication` is NULL. Threads: any. Errors:
- * none. Since 0.3.
+ * Ownership: bytes that live as long as `publication`; NULL and 0 if `publication` is NULL.
+ * Threads: any.
+ * Errors: none. Since 0.3.
  */
 const uint8_t *gocore_etcd_publication_key(const gocore_etcd_publication *publication,
                                            size_t *len);
 
 /* The id of the key's current lease. It changes whenever the key is restored, and is 0 before the first write.
  *
- * Ownership: borrows `publication`; returns 0 if it is NULL. Threads: any; never waits. Errors: none; 0 in a forked
- * child. Since 0.3.
+ * Ownership: borrows `publication`; returns 0 if it is NULL.
+ * Threads: any; never waits.
+ * Errors: none; 0 in a forked child. Since 0.3.
  */
 int64_t gocore_etcd_publication_lease_id(const gocore_etcd_publication *publication);
 
 /* The current state, as that of a registration: one of GOCORE_ETCD_REGISTRATION_….
  *
- * Ownership: borrows `publication`; returns 0 if it is NULL. Threads: any; never waits. Errors: none; 0 in a forked
- * child. Since 0.3.
+ * Ownership: borrows `publication`; returns 0 if it is NULL.
+ * Threads: any; never waits.
+ * Errors: none; 0 in a forked child. Since 0.3.
  */
 int32_t gocore_etcd_publication_state(const gocore_etcd_publication *publication);
 
@@ -4256,8 +4692,10 @@ int32_t gocore_etcd_publication_state(const gocore_etcd_publication *publication
  * `*subscription` is the subscription.
  *
  * Ownership: borrows `publication`, which it does not keep published; the caller frees `*subscription` (which ends it)
- * and `*err`; `user_data` is freed by `user_free`. Threads: any; never waits. Errors: INVALID_ARGUMENT;
- * RESOURCE_EXHAUSTED if the system provides no thread. After an error the callback never runs. Since 0.3.
+ *   and `*err`; `user_data` is freed by `user_free`.
+ * Threads: any; never waits.
+ * Errors: INVALID_ARGUMENT; RESOURCE_EXHAUSTED if the system provides no thread. After an error the callback never
+ *   runs. Since 0.3.
  */
 gocore_etcd_status gocore_etcd_publication_on_state(gocore_etcd_publication *publication,
                                                     gocore_etcd_registration_state_callback callback,
@@ -4270,9 +4708,11 @@ gocore_etcd_status gocore_etcd_publication_on_state(gocore_etcd_publication *pub
  *
  * `timeout_ms`: 0 is the client's request timeout, which is also the maximum.
  *
- * Ownership: borrows `publication`; the caller frees `*err`. Threads: any; blocks for one request. Errors:
- * INVALID_ARGUMENT: nothing changes; DEADLINE_EXCEEDED if etcd is unavailable: the change is kept and written as soon
- * as etcd answers; CONFLICT if another process has taken over the key; CLOSED if it was unpublished. Since 0.3.
+ * Ownership: borrows `publication`; the caller frees `*err`.
+ * Threads: any; blocks for one request.
+ * Errors: INVALID_ARGUMENT: nothing changes; DEADLINE_EXCEEDED if etcd is unavailable: the change is kept and written
+ *   as soon as etcd answers; CONFLICT if another process has taken over the key; CLOSED if it was unpublished. Since
+ *   0.3.
  */
 gocore_etcd_status gocore_etcd_publication_update(gocore_etcd_publication *publication,
                                                   const void *value,
@@ -4285,10 +4725,11 @@ gocore_etcd_status gocore_etcd_publication_update(gocore_etcd_publication *publi
  *
  * The other parameters are those of gocore_etcd_publication_update.
  *
- * Ownership: borrows `publication`, which the caller must still free and may free at once; the callback owns its
- * error; `user_data` is freed by `user_free` after the callback, or before this returns an error; the caller frees
- * `*err`. Threads: any; never waits. Errors: INVALID_ARGUMENT: nothing changes; RESOURCE_EXHAUSTED if the system
- * provides no thread. After an error the callback never runs. Since 0.3.
+ * Ownership: borrows `publication`, which the caller must still free and may free at once; the callback owns its error;
+ *   `user_data` is freed by `user_free` after the callback, or before this returns an error; the caller frees `*err`.
+ * Threads: any; never waits.
+ * Errors: INVALID_ARGUMENT: nothing changes; RESOURCE_EXHAUSTED if the system provides no thread. After an error the
+ *   callback never runs. Since 0.3.
  */
 gocore_etcd_status gocore_etcd_publication_update_async(gocore_etcd_publication *publication,
                                                         const void *value,
@@ -4303,8 +4744,9 @@ gocore_etcd_status gocore_etcd_publication_update_async(gocore_etcd_publication 
  *
  * `timeout_ms`: 0 is the client's request timeout, which is also the maximum.
  *
- * Ownership: borrows `publication`; the caller frees `*err`. Threads: any; blocks for one request. Errors:
- * those of gocore_etcd_publication_update. Since 0.3.
+ * Ownership: borrows `publication`; the caller frees `*err`.
+ * Threads: any; blocks for one request.
+ * Errors: those of gocore_etcd_publication_update. Since 0.3.
  */
 gocore_etcd_status gocore_etcd_publication_pause(gocore_etcd_publication *publication,
                                                  int64_t timeout_ms,
@@ -4315,10 +4757,11 @@ gocore_etcd_status gocore_etcd_publication_pause(gocore_etcd_publication *public
  *
  * The other parameters are those of gocore_etcd_publication_pause.
  *
- * Ownership: borrows `publication`, which the caller must still free and may free at once; the callback owns its
- * error; `user_data` is freed by `user_free` after the callback, or before this returns an error; the caller frees
- * `*err`. Threads: any; never waits. Errors: INVALID_ARGUMENT: nothing changes; RESOURCE_EXHAUSTED if the system
- * provides no thread. After an error the callback never runs. Since 0.3.
+ * Ownership: borrows `publication`, which the caller must still free and may free at once; the callback owns its error;
+ *   `user_data` is freed by `user_free` after the callback, or before this returns an error; the caller frees `*err`.
+ * Threads: any; never waits.
+ * Errors: INVALID_ARGUMENT: nothing changes; RESOURCE_EXHAUSTED if the system provides no thread. After an error the
+ *   callback never runs. Since 0.3.
  */
 gocore_etcd_status gocore_etcd_publication_pause_async(gocore_etcd_publication *publication,
                                                        int64_t timeout_ms,
@@ -4332,8 +4775,9 @@ gocore_etcd_status gocore_etcd_publication_pause_async(gocore_etcd_publication *
  *
  * `timeout_ms`: 0 is the client's request timeout, which is also the maximum.
  *
- * Ownership: borrows `publication`; the caller frees `*err`. Threads: any; blocks for one request. Errors:
- * those of gocore_etcd_publication_update. Since 0.3.
+ * Ownership: borrows `publication`; the caller frees `*err`.
+ * Threads: any; blocks for one request.
+ * Errors: those of gocore_etcd_publication_update. Since 0.3.
  */
 gocore_etcd_status gocore_etcd_publication_resume(gocore_etcd_publication *publication,
                                                   int64_t timeout_ms,
@@ -4344,10 +4788,11 @@ gocore_etcd_status gocore_etcd_publication_resume(gocore_etcd_publication *publi
  *
  * The other parameters are those of gocore_etcd_publication_resume.
  *
- * Ownership: borrows `publication`, which the caller must still free and may free at once; the callback owns its
- * error; `user_data` is freed by `user_free` after the callback, or before this returns an error; the caller frees
- * `*err`. Threads: any; never waits. Errors: INVALID_ARGUMENT: nothing changes; RESOURCE_EXHAUSTED if the system
- * provides no thread. After an error the callback never runs. Since 0.3.
+ * Ownership: borrows `publication`, which the caller must still free and may free at once; the callback owns its error;
+ *   `user_data` is freed by `user_free` after the callback, or before this returns an error; the caller frees `*err`.
+ * Threads: any; never waits.
+ * Errors: INVALID_ARGUMENT: nothing changes; RESOURCE_EXHAUSTED if the system provides no thread. After an error the
+ *   callback never runs. Since 0.3.
  */
 gocore_etcd_status gocore_etcd_publication_resume_async(gocore_etcd_publication *publication,
                                                         int64_t timeout_ms,
@@ -4360,9 +4805,10 @@ gocore_etcd_status gocore_etcd_publication_resume_async(gocore_etcd_publication 
  *
  * `timeout_ms`: 0 is the client's request timeout, which is also the maximum.
  *
- * Ownership: borrows `publication`; the caller frees `*err`. Threads: any; blocks for one request. Errors:
- * INVALID_ARGUMENT; DEADLINE_EXCEEDED if etcd is unavailable: the removal continues in the background, and the lease
- * ends by itself after its TTL. Since 0.3.
+ * Ownership: borrows `publication`; the caller frees `*err`.
+ * Threads: any; blocks for one request.
+ * Errors: INVALID_ARGUMENT; DEADLINE_EXCEEDED if etcd is unavailable: the removal continues in the background, and the
+ *   lease ends by itself after its TTL. Since 0.3.
  */
 gocore_etcd_status gocore_etcd_publication_unpublish(gocore_etcd_publication *publication,
                                                      int64_t timeout_ms,
@@ -4373,10 +4819,11 @@ gocore_etcd_status gocore_etcd_publication_unpublish(gocore_etcd_publication *pu
  *
  * The other parameters are those of gocore_etcd_publication_unpublish.
  *
- * Ownership: borrows `publication`, which the caller must still free and may free at once; the callback owns its
- * error; `user_data` is freed by `user_free` after the callback, or before this returns an error; the caller frees
- * `*err`. Threads: any; never waits. Errors: INVALID_ARGUMENT: nothing changes; RESOURCE_EXHAUSTED if the system
- * provides no thread. After an error the callback never runs. Since 0.3.
+ * Ownership: borrows `publication`, which the caller must still free and may free at once; the callback owns its error;
+ *   `user_data` is freed by `user_free` after the callback, or before this returns an error; the caller frees `*err`.
+ * Threads: any; never waits.
+ * Errors: INVALID_ARGUMENT: nothing changes; RESOURCE_EXHAUSTED if the system provides no thread. After an error the
+ *   callback never runs. Since 0.3.
  */
 gocore_etcd_status gocore_etcd_publication_unpublish_async(gocore_etcd_publication *publication,
                                                            int64_t timeout_ms,
@@ -4388,8 +4835,9 @@ gocore_etcd_status gocore_etcd_publication_unpublish_async(gocore_etcd_publicati
 /* Frees a publication. If the key is still published, it is removed in the background; gocore_etcd_client_close waits
  * for that. NULL is allowed.
  *
- * Ownership: takes `publication`. Threads: any; never waits. Errors: none; in a forked child it does nothing. Since
- * 0.3.
+ * Ownership: takes `publication`.
+ * Threads: any; never waits.
+ * Errors: none; in a forked child it does nothing. Since 0.3.
  */
 void gocore_etcd_publication_free(gocore_etcd_publication *publication);
 
@@ -4436,8 +4884,10 @@ typedef void (*gocore_etcd_service_callback)(void *user_data, const gocore_etcd_
  * `timeout_ms`: 0 is the client's request timeout, which is also the maximum for each request. Cost: one request for
  * every 1,000 entries, no proposal.
  *
- * Ownership: the caller frees `*instances` and `*err`. Threads: any; blocks. Errors: INVALID_ARGUMENT; UNAVAILABLE,
- * DEADLINE_EXCEEDED if etcd is unavailable; PERMISSION_DENIED; CLOSED. Since 0.2.
+ * Ownership: the caller frees `*instances` and `*err`.
+ * Threads: any; blocks.
+ * Errors: INVALID_ARGUMENT; UNAVAILABLE, DEADLINE_EXCEEDED if etcd is unavailable; PERMISSION_DENIED; CLOSED. Since
+ *   0.2.
  */
 gocore_etcd_status gocore_etcd_discovery_discover(gocore_etcd_client *client,
                                                   const char *name,
@@ -4451,9 +4901,10 @@ gocore_etcd_status gocore_etcd_discovery_discover(gocore_etcd_client *client,
  * The other parameters are those of gocore_etcd_discovery_discover.
  *
  * Ownership: the callback owns its instances and error; `user_data` is freed by `user_free` after the callback, or
- * before this returns an error; the caller frees `*err`. Threads: any; never waits. Errors: INVALID_ARGUMENT; CLOSED
- * if the client is already closed; RESOURCE_EXHAUSTED if the system provides no thread. After an error the callback
- * never runs. Since 0.2.
+ *   before this returns an error; the caller frees `*err`.
+ * Threads: any; never waits.
+ * Errors: INVALID_ARGUMENT; CLOSED if the client is already closed; RESOURCE_EXHAUSTED if the system provides no
+ *   thread. After an error the callback never runs. Since 0.2.
  */
 gocore_etcd_status gocore_etcd_discovery_discover_async(gocore_etcd_client *client,
                                                         const char *name,
@@ -4470,8 +4921,9 @@ gocore_etcd_status gocore_etcd_discovery_discover_async(gocore_etcd_client *clie
  * `timeout_ms`: 0 is the client's request timeout, which is also the maximum for each request. Cost: one request for
  * every 1,000 entries, no proposal.
  *
- * Ownership: the caller frees `*services` and `*err`. Threads: any; blocks. Errors: those of
- * gocore_etcd_discovery_discover. Since 0.2.
+ * Ownership: the caller frees `*services` and `*err`.
+ * Threads: any; blocks.
+ * Errors: those of gocore_etcd_discovery_discover. Since 0.2.
  */
 gocore_etcd_status gocore_etcd_discovery_services(gocore_etcd_client *client,
                                                   int64_t timeout_ms,
@@ -4484,8 +4936,9 @@ gocore_etcd_status gocore_etcd_discovery_services(gocore_etcd_client *client,
  * The other parameters are those of gocore_etcd_discovery_services.
  *
  * Ownership: the callback owns its services and error; `user_data` is freed by `user_free` after the callback, or
- * before this returns an error; the caller frees `*err`. Threads: any; never waits. Errors: those of
- * gocore_etcd_discovery_discover_async. Since 0.2.
+ *   before this returns an error; the caller frees `*err`.
+ * Threads: any; never waits.
+ * Errors: those of gocore_etcd_discovery_discover_async. Since 0.2.
  */
 gocore_etcd_status gocore_etcd_discovery_services_async(gocore_etcd_client *client,
                                                         int64_t timeout_ms,
@@ -4510,8 +4963,9 @@ gocore_etcd_status gocore_etcd_discovery_services_async(gocore_etcd_client *clie
  * stream, which the others share.
  *
  * Ownership: the caller frees `*subscription` (which ends it) and `*err`; `user_data` is freed by `user_free`.
- * Threads: any; never waits. Errors: INVALID_ARGUMENT; CLOSED; RESOURCE_EXHAUSTED if the system provides no thread.
- * After an error the callback never runs. Since 0.2.
+ * Threads: any; never waits.
+ * Errors: INVALID_ARGUMENT; CLOSED; RESOURCE_EXHAUSTED if the system provides no thread. After an error the callback
+ *   never runs. Since 0.2.
  */
 gocore_etcd_status gocore_etcd_discovery_watch(gocore_etcd_client *client,
                                                const char *name,
@@ -4526,7 +4980,8 @@ gocore_etcd_status gocore_etcd_discovery_watch(gocore_etcd_client *client,
  * last event is a GOCORE_ETCD_SERVICE_PROBLEM with the status COMPACTED.
  *
  * Ownership: the caller frees `*subscription` (which ends it) and `*err`; `user_data` is freed by `user_free`.
- * Threads: any; never waits. Errors: those of gocore_etcd_discovery_watch. Since 0.4.
+ * Threads: any; never waits.
+ * Errors: those of gocore_etcd_discovery_watch. Since 0.4.
  */
 gocore_etcd_status gocore_etcd_discovery_watch_lossless(gocore_etcd_client *client,
                                                         const char *name,
@@ -4544,13 +4999,16 @@ gocore_etcd_status gocore_etcd_discovery_watch_lossless(gocore_etcd_client *clie
 
 /* The number of instances.
  *
- * Ownership: borrows `listing`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.2.
+ * Ownership: borrows `listing`; returns 0 if it is NULL.
+ * Threads: any.
+ * Errors: none. Since 0.2.
  */
 size_t gocore_etcd_instance_listing_len(const gocore_etcd_instance_listing *listing);
 
 /* The instance at `index`, or NULL beyond the last.
  *
- * Ownership: borrowed from `listing`; gocore_etcd_instance_clone keeps it. NULL if `listing` is NULL. Threads: any.
+ * Ownership: borrowed from `listing`; gocore_etcd_instance_clone keeps it. NULL if `listing` is NULL.
+ * Threads: any.
  * Errors: none. Since 0.2.
  */
 const gocore_etcd_instance *gocore_etcd_instance_listing_instance(const gocore_etcd_instance_listing *listing,
@@ -4559,20 +5017,26 @@ const gocore_etcd_instance *gocore_etcd_instance_listing_instance(const gocore_e
 /* The revision of the store at which the instances were read. 0 for the listing of a view, see
  * gocore_etcd_service_view_revision.
  *
- * Ownership: borrows `listing`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.2.
+ * Ownership: borrows `listing`; returns 0 if it is NULL.
+ * Threads: any.
+ * Errors: none. Since 0.2.
  */
 int64_t gocore_etcd_instance_listing_revision(const gocore_etcd_instance_listing *listing);
 
 /* The number of entries that could not be read, because any client with write access can write any value there. For a
  * view it is 0, and the log reports such entries.
  *
- * Ownership: borrows `listing`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.2.
+ * Ownership: borrows `listing`; returns 0 if it is NULL.
+ * Threads: any.
+ * Errors: none. Since 0.2.
  */
 size_t gocore_etcd_instance_listing_problems_len(const gocore_etcd_instance_listing *listing);
 
 /* Why the entry at `index` of those could not be read (MALFORMED), or NULL beyond the last.
  *
- * Ownership: borrowed from `listing`; NULL if `listing` is NULL. Threads: any. Errors: none. Since 0.2.
+ * Ownership: borrowed from `listing`; NULL if `listing` is NULL.
+ * Threads: any.
+ * Errors: none. Since 0.2.
  */
 const gocore_etcd_error *gocore_etcd_instance_listing_problem(const gocore_etcd_instance_listing *listing,
                                                                      size_t index);
@@ -4580,8 +5044,9 @@ const gocore_etcd_error *gocore_etcd_instance_listing_problem(const gocore_etcd_
 /* The key of the entry at `index` of those that could not be read, or NULL beyond the last. `*len` (which may be NULL)
  * is its length. Bytes that are not UTF-8 are replaced.
  *
- * Ownership: a string that lives as long as `listing`; NULL and 0 if `listing` is NULL. Threads: any. Errors: none.
- * Since 0.2.
+ * Ownership: a string that lives as long as `listing`; NULL and 0 if `listing` is NULL.
+ * Threads: any.
+ * Errors: none. Since 0.2.
  */
 const char *gocore_etcd_instance_listing_problem_key(const gocore_etcd_instance_listing *listing,
                                                      size_t index,
@@ -4590,27 +5055,34 @@ const char *gocore_etcd_instance_listing_problem_key(const gocore_etcd_instance_
 /* A second handle of the same listing, for a callback that wants to keep it. The content is shared, not copied.
  * Returns NULL for NULL.
  *
- * Ownership: the caller frees the result with gocore_etcd_instance_listing_free. Threads: any. Errors: none. Since
- * 0.2.
+ * Ownership: the caller frees the result with gocore_etcd_instance_listing_free.
+ * Threads: any.
+ * Errors: none. Since 0.2.
  */
 gocore_etcd_instance_listing *gocore_etcd_instance_listing_clone(const gocore_etcd_instance_listing *listing);
 
 /* Frees a listing and its instances. Listings that a callback borrows must not be freed. NULL is allowed.
  *
- * Ownership: takes `listing`. Threads: any. Errors: none. Since 0.2.
+ * Ownership: takes `listing`.
+ * Threads: any.
+ * Errors: none. Since 0.2.
  */
 void gocore_etcd_instance_listing_free(gocore_etcd_instance_listing *listing);
 
 /* The number of services.
  *
- * Ownership: borrows `listing`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.2.
+ * Ownership: borrows `listing`; returns 0 if it is NULL.
+ * Threads: any.
+ * Errors: none. Since 0.2.
  */
 size_t gocore_etcd_service_listing_len(const gocore_etcd_service_listing *listing);
 
 /* The name of the service at `index`, or NULL beyond the last. `*len` (which may be NULL) is its length.
  *
  * Ownership: a UTF-8 string that lives as long as `listing`. It ends with NUL, and contains further NULs only if
- * another program has written them. NULL and 0 if `listing` is NULL. Threads: any. Errors: none. Since 0.2.
+ *   another program has written them. NULL and 0 if `listing` is NULL.
+ * Threads: any.
+ * Errors: none. Since 0.2.
  */
 const char *gocore_etcd_service_listing_name(const gocore_etcd_service_listing *listing,
                                              size_t index,
@@ -4618,7 +5090,9 @@ const char *gocore_etcd_service_listing_name(const gocore_etcd_service_listing *
 
 /* Frees a listing and its names. NULL is allowed.
  *
- * Ownership: takes `listing`. Threads: any. Errors: none. Since 0.2.
+ * Ownership: takes `listing`.
+ * Threads: any.
+ * Errors: none. Since 0.2.
  */
 void gocore_etcd_service_listing_free(gocore_etcd_service_listing *listing);
 
@@ -4642,47 +5116,59 @@ void gocore_etcd_service_listing_free(gocore_etcd_service_listing *listing);
 
 /* The kind of the event: GOCORE_ETCD_SERVICE_ADDED, _MODIFIED, _REMOVED or _PROBLEM.
  *
- * Ownership: borrows `event`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.2.
+ * Ownership: borrows `event`; returns 0 if it is NULL.
+ * Threads: any.
+ * Errors: none. Since 0.2.
  */
 int32_t gocore_etcd_service_event_kind(const gocore_etcd_service_event *event);
 
 /* The instance. After a removal, its last known state. NULL for a problem.
  *
- * Ownership: borrowed from `event`; gocore_etcd_instance_clone keeps it. NULL if `event` is NULL. Threads: any.
+ * Ownership: borrowed from `event`; gocore_etcd_instance_clone keeps it. NULL if `event` is NULL.
+ * Threads: any.
  * Errors: none. Since 0.2.
  */
 const gocore_etcd_instance *gocore_etcd_service_event_instance(const gocore_etcd_service_event *event);
 
 /* The instance before a modification. NULL for the other kinds.
  *
- * Ownership: borrowed from `event`; gocore_etcd_instance_clone keeps it. NULL if `event` is NULL. Threads: any.
+ * Ownership: borrowed from `event`; gocore_etcd_instance_clone keeps it. NULL if `event` is NULL.
+ * Threads: any.
  * Errors: none. Since 0.2.
  */
 const gocore_etcd_instance *gocore_etcd_service_event_previous(const gocore_etcd_service_event *event);
 
 /* The revision of the change. For a removal that was missed, the revision at which it was noticed. 0 for a problem.
  *
- * Ownership: borrows `event`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.2.
+ * Ownership: borrows `event`; returns 0 if it is NULL.
+ * Threads: any.
+ * Errors: none. Since 0.2.
  */
 int64_t gocore_etcd_service_event_revision(const gocore_etcd_service_event *event);
 
 /* For GOCORE_ETCD_SERVICE_PROBLEM: the error. NULL for the other kinds.
  *
- * Ownership: borrowed from `event`; NULL if `event` is NULL. Threads: any. Errors: none. Since 0.2.
+ * Ownership: borrowed from `event`; NULL if `event` is NULL.
+ * Threads: any.
+ * Errors: none. Since 0.2.
  */
 const gocore_etcd_error *gocore_etcd_service_event_problem(const gocore_etcd_service_event *event);
 
 /* A second handle of the same event, for a callback that wants to keep it. The content is shared, not copied. Returns
  * NULL for NULL.
  *
- * Ownership: the caller frees the result with gocore_etcd_service_event_free. Threads: any. Errors: none. Since 0.2.
+ * Ownership: the caller frees the result with gocore_etcd_service_event_free.
+ * Threads: any.
+ * Errors: none. Since 0.2.
  */
 gocore_etcd_service_event *gocore_etcd_service_event_clone(const gocore_etcd_service_event *event);
 
 /* Frees an event from gocore_etcd_service_event_clone. Events that a callback borrows must not be freed. NULL is
  * allowed.
  *
- * Ownership: takes `event`. Threads: any. Errors: none. Since 0.2.
+ * Ownership: takes `event`.
+ * Threads: any.
+ * Errors: none. Since 0.2.
  */
 void gocore_etcd_service_event_free(gocore_etcd_service_event *event);
 
@@ -4721,8 +5207,9 @@ typedef void (*gocore_etcd_view_callback)(void *user_data,
  *
  * Create one view for each service that you call, and keep it: each view is a watch and a copy of the instances.
  *
- * Ownership: the caller frees `*view` and `*err`. Threads: any; never waits. Errors: INVALID_ARGUMENT; CLOSED. Since
- * 0.2.
+ * Ownership: the caller frees `*view` and `*err`.
+ * Threads: any; never waits.
+ * Errors: INVALID_ARGUMENT; CLOSED. Since 0.2.
  */
 gocore_etcd_status gocore_etcd_discovery_view(gocore_etcd_client *client,
                                               const char *name,
@@ -4731,7 +5218,8 @@ gocore_etcd_status gocore_etcd_discovery_view(gocore_etcd_client *client,
 
 /* As gocore_etcd_discovery_view, with options. `options` may be NULL.
  *
- * Ownership: the caller frees `*view` and `*err`; `options` are only read during the call. Threads: any; never waits.
+ * Ownership: the caller frees `*view` and `*err`; `options` are only read during the call.
+ * Threads: any; never waits.
  * Errors: INVALID_ARGUMENT; CLOSED. Since 0.2.
  */
 gocore_etcd_status gocore_etcd_discovery_view_with(gocore_etcd_client *client,
@@ -4742,8 +5230,10 @@ gocore_etcd_status gocore_etcd_discovery_view_with(gocore_etcd_client *client,
 
 /* The last known instances. Empty before the first read.
  *
- * Ownership: the caller frees the result with gocore_etcd_instance_listing_free. It does not change later, and
- * outlives `view`. NULL if `view` is NULL. Threads: any; never waits. Errors: none; NULL in a forked child. Since 0.2.
+ * Ownership: the caller frees the result with gocore_etcd_instance_listing_free. It does not change later, and outlives
+ *   `view`. NULL if `view` is NULL.
+ * Threads: any; never waits.
+ * Errors: none; NULL in a forked child. Since 0.2.
  */
 gocore_etcd_instance_listing *gocore_etcd_service_view_instances(const gocore_etcd_service_view *view);
 
@@ -4751,14 +5241,16 @@ gocore_etcd_instance_listing *gocore_etcd_service_view_instances(const gocore_et
  * random instance, so that the clients of a fleet do not all call the same instance first.
  *
  * Ownership: the caller frees the result with gocore_etcd_instance_free; it outlives `view`; NULL if `view` is NULL.
- * Threads: any; never waits. Errors: none; NULL in a forked child. Since 0.2.
+ * Threads: any; never waits.
+ * Errors: none; NULL in a forked child. Since 0.2.
  */
 gocore_etcd_instance *gocore_etcd_service_view_pick(const gocore_etcd_service_view *view);
 
 /* The revision of the store up to which the view contains all changes of the service. 0 before the first read.
  *
- * Ownership: borrows `view`; returns 0 if it is NULL. Threads: any; never waits. Errors: none; 0 in a forked child.
- * Since 0.2.
+ * Ownership: borrows `view`; returns 0 if it is NULL.
+ * Threads: any; never waits.
+ * Errors: none; 0 in a forked child. Since 0.2.
  */
 int64_t gocore_etcd_service_view_revision(const gocore_etcd_service_view *view);
 
@@ -4766,16 +5258,18 @@ int64_t gocore_etcd_service_view_revision(const gocore_etcd_service_view *view);
  * While etcd is unavailable, it counts from the loss of the connection; before the first read, from the creation of
  * the view.
  *
- * Ownership: borrows `view`; returns 0 if it is NULL. Threads: any; never waits. Errors: none; 0 in a forked child.
- * Since 0.2.
+ * Ownership: borrows `view`; returns 0 if it is NULL.
+ * Threads: any; never waits.
+ * Errors: none; 0 in a forked child. Since 0.2.
  */
 int64_t gocore_etcd_service_view_age(const gocore_etcd_service_view *view);
 
 /* Whether etcd has no instance of the service any more, and the view shows the last ones, as `keep_last_ms` of its
  * options says.
  *
- * Ownership: borrows `view`; returns false if it is NULL. Threads: any; never waits. Errors: none; false in a forked
- * child. Since 0.2.
+ * Ownership: borrows `view`; returns false if it is NULL.
+ * Threads: any; never waits.
+ * Errors: none; false in a forked child. Since 0.2.
  */
 bool gocore_etcd_service_view_keeps_last(const gocore_etcd_service_view *view);
 
@@ -4784,9 +5278,10 @@ bool gocore_etcd_service_view_keeps_last(const gocore_etcd_service_view *view);
  *
  * `timeout_ms`: 0 and GOCORE_ETCD_WAIT_FOREVER mean no timeout. `cancel` may be NULL.
  *
- * Ownership: borrows `view`, which another thread may free meanwhile; the caller frees `*err`. Threads: any; blocks.
+ * Ownership: borrows `view`, which another thread may free meanwhile; the caller frees `*err`.
+ * Threads: any; blocks.
  * Errors: INVALID_ARGUMENT; DEADLINE_EXCEEDED; CANCELLED; PERMISSION_DENIED, UNAUTHENTICATED while etcd denies access
- * to the service: the view keeps trying; CLOSED. Since 0.2.
+ *   to the service: the view keeps trying; CLOSED. Since 0.2.
  */
 gocore_etcd_status gocore_etcd_service_view_wait_synced(gocore_etcd_service_view *view,
                                                         size_t min_instances,
@@ -4802,8 +5297,10 @@ gocore_etcd_status gocore_etcd_service_view_wait_synced(gocore_etcd_service_view
  * runs when it has ended.
  *
  * Ownership: borrows `view`; the caller frees `*subscription` (which ends it) and `*err`; `user_data` is freed by
- * `user_free`. Threads: any; never waits. Errors: INVALID_ARGUMENT; RESOURCE_EXHAUSTED if the system provides no
- * thread. After an error the callback never runs. Since 0.2.
+ *   `user_free`.
+ * Threads: any; never waits.
+ * Errors: INVALID_ARGUMENT; RESOURCE_EXHAUSTED if the system provides no thread. After an error the callback never
+ *   runs. Since 0.2.
  */
 gocore_etcd_status gocore_etcd_service_view_on_change(gocore_etcd_service_view *view,
                                                       gocore_etcd_view_callback callback,
@@ -4814,7 +5311,9 @@ gocore_etcd_status gocore_etcd_service_view_on_change(gocore_etcd_service_view *
 
 /* Frees a view, which ends it. NULL is allowed.
  *
- * Ownership: takes `view`. Threads: any; never waits. Errors: none; in a forked child it does nothing. Since 0.2.
+ * Ownership: takes `view`.
+ * Threads: any; never waits.
+ * Errors: none; in a forked child it does nothing. Since 0.2.
  */
 void gocore_etcd_service_view_free(gocore_etcd_service_view *view);
 
@@ -4868,8 +5367,9 @@ typedef struct gocore_etcd_pick_options {
  * the instance, or NULL if none is accepted, which is GOCORE_ETCD_STATUS_OK too. With a key or a filter, it looks at
  * every instance of the service.
  *
- * Ownership: the caller frees `*instance` and `*err`; `options` are only read during the call. Threads: any; never
- * waits. Errors: INVALID_ARGUMENT. Since 0.2.
+ * Ownership: the caller frees `*instance` and `*err`; `options` are only read during the call.
+ * Threads: any; never waits.
+ * Errors: INVALID_ARGUMENT. Since 0.2.
  */
 gocore_etcd_status gocore_etcd_service_view_pick_with(const gocore_etcd_service_view *view,
                                                       const gocore_etcd_pick_options *options,
@@ -4881,7 +5381,8 @@ gocore_etcd_status gocore_etcd_service_view_pick_with(const gocore_etcd_service_
  * or NULL if no instance is accepted, which is GOCORE_ETCD_STATUS_OK too. If the view has not loaded yet, cannot reach
  * etcd or lacks the permission, a warning in the log then says so, once for each client and cause.
  *
- * Ownership: the caller frees `*call` and `*err`; `options` are only read during the call. Threads: any; never waits.
+ * Ownership: the caller frees `*call` and `*err`; `options` are only read during the call.
+ * Threads: any; never waits.
  * Errors: INVALID_ARGUMENT. Since 0.3.
  */
 gocore_etcd_status gocore_etcd_service_view_call(const gocore_etcd_service_view *view,
@@ -4891,29 +5392,35 @@ gocore_etcd_status gocore_etcd_service_view_call(const gocore_etcd_service_view 
 
 /* The instance to call.
  *
- * Ownership: it lives as long as `call`; NULL if `call` is NULL. Threads: any. Errors: none. Since 0.3.
+ * Ownership: it lives as long as `call`; NULL if `call` is NULL.
+ * Threads: any.
+ * Errors: none. Since 0.3.
  */
 const gocore_etcd_instance *gocore_etcd_service_call_instance(const gocore_etcd_service_call *call);
 
 /* Reports that the call has succeeded. The instance is no longer avoided, unless a failure of it was reported after
  * this call began.
  *
- * Ownership: borrows `call`; does nothing if it is NULL. Threads: any; never waits. Errors: none; in a forked child it
- * does nothing. Since 0.3.
+ * Ownership: borrows `call`; does nothing if it is NULL.
+ * Threads: any; never waits.
+ * Errors: none; in a forked child it does nothing. Since 0.3.
  */
 void gocore_etcd_service_call_succeeded(const gocore_etcd_service_call *call);
 
 /* Reports that the call has failed, as gocore_etcd_service_view_report_failure does.
  * Has no effect if the instance was registered again, or its paused registration resumed, after the call began.
  *
- * Ownership: borrows `call`; does nothing if it is NULL. Threads: any; never waits. Errors: none; in a forked child it
- * does nothing. Since 0.3.
+ * Ownership: borrows `call`; does nothing if it is NULL.
+ * Threads: any; never waits.
+ * Errors: none; in a forked child it does nothing. Since 0.3.
  */
 void gocore_etcd_service_call_failed(const gocore_etcd_service_call *call);
 
 /* Frees a call, which reports nothing. NULL is allowed.
  *
- * Ownership: takes `call`. Threads: any; never waits. Errors: none. Since 0.3.
+ * Ownership: takes `call`.
+ * Threads: any; never waits.
+ * Errors: none. Since 0.3.
  */
 void gocore_etcd_service_call_free(gocore_etcd_service_call *call);
 
@@ -4925,8 +5432,9 @@ void gocore_etcd_service_call_free(gocore_etcd_service_call *call);
  * This concerns the picks of this view, and nothing else. It is ignored if the instance is no longer listed at this
  * address.
  *
- * Ownership: borrows both; does nothing if one is NULL. Threads: any; never waits. Errors: none; in a forked child it
- * does nothing. Since 0.2.
+ * Ownership: borrows both; does nothing if one is NULL.
+ * Threads: any; never waits.
+ * Errors: none; in a forked child it does nothing. Since 0.2.
  */
 void gocore_etcd_service_view_report_failure(const gocore_etcd_service_view *view,
                                              const gocore_etcd_instance *instance);
@@ -4934,8 +5442,9 @@ void gocore_etcd_service_view_report_failure(const gocore_etcd_service_view *vie
 /* Reports that a call of `instance` has succeeded, which ends the effect of gocore_etcd_service_view_report_failure.
  * It does so even if the call began before the failure; gocore_etcd_service_view_call distinguishes these cases.
  *
- * Ownership: borrows both; does nothing if one is NULL. Threads: any; never waits. Errors: none; in a forked child it
- * does nothing. Since 0.2.
+ * Ownership: borrows both; does nothing if one is NULL.
+ * Threads: any; never waits.
+ * Errors: none; in a forked child it does nothing. Since 0.2.
  */
 void gocore_etcd_service_view_report_success(const gocore_etcd_service_view *view,
                                              const gocore_etcd_instance *instance);
@@ -4998,8 +5507,9 @@ typedef struct gocore_etcd_config_source_options {
  *
  * Slashes around `name` are ignored, and "" means "config". `options` may be NULL.
  *
- * Ownership: the caller frees `*source` and `*err`. Threads: any; never waits. Errors: INVALID_ARGUMENT, also for a
- * name with a "/" inside unless `options` allow it. Since 0.2.
+ * Ownership: the caller frees `*source` and `*err`.
+ * Threads: any; never waits.
+ * Errors: INVALID_ARGUMENT, also for a name with a "/" inside unless `options` allow it. Since 0.2.
  */
 gocore_etcd_status gocore_etcd_config_source_open(gocore_etcd_client *client,
                                                   const char *name,
@@ -5016,8 +5526,10 @@ gocore_etcd_status gocore_etcd_config_source_open(gocore_etcd_client *client,
  * atomically, so readers never see a part of it. Only the lines of changed values differ afterwards: comments, order
  * and format stay. A new file can only be read by its owner.
  *
- * Ownership: the caller frees `*source` and `*err`. Threads: any; never waits. Errors: INVALID_ARGUMENT, also for a
- * name with a "/" inside; RESOURCE_EXHAUSTED if the system provides no thread. Since 0.2.
+ * Ownership: the caller frees `*source` and `*err`.
+ * Threads: any; never waits.
+ * Errors: INVALID_ARGUMENT, also for a name with a "/" inside; RESOURCE_EXHAUSTED if the system provides no thread.
+ *   Since 0.2.
  */
 gocore_etcd_status gocore_etcd_config_source_open_file(const char *path,
                                                        const char *name,
@@ -5033,10 +5545,12 @@ gocore_etcd_status gocore_etcd_config_source_open_file(const char *path,
  * `timeout_ms`: 0 is the client's request timeout for each request, and no timeout for a file. Cost: one request for
  * every 1,000 values.
  *
- * Ownership: the caller frees `*json` with gocore_etcd_string_free, and `*err`. Threads: any; blocks. Errors:
- * INVALID_ARGUMENT; NOT_FOUND if nothing is stored (the Go package deletes the old document before it writes the new
- * one, so wait a second and load again before acting on this); MALFORMED if a value cannot be parsed, with its key,
- * line and column; UNAVAILABLE, DEADLINE_EXCEEDED if etcd is unavailable; PERMISSION_DENIED; CLOSED. Since 0.2.
+ * Ownership: the caller frees `*json` with gocore_etcd_string_free, and `*err`.
+ * Threads: any; blocks.
+ * Errors: INVALID_ARGUMENT; NOT_FOUND if nothing is stored (the Go package deletes the old document before it writes
+ *   the new one, so wait a second and load again before acting on this); MALFORMED if a value cannot be parsed, with
+ *   its key, line and column; UNAVAILABLE, DEADLINE_EXCEEDED if etcd is unavailable; PERMISSION_DENIED; CLOSED. Since
+ *   0.2.
  */
 gocore_etcd_status gocore_etcd_config_source_load(gocore_etcd_config_source *source,
                                                   int64_t timeout_ms,
@@ -5050,8 +5564,9 @@ gocore_etcd_status gocore_etcd_config_source_load(gocore_etcd_config_source *sou
  *
  * `timeout_ms` and cost: as for gocore_etcd_config_source_load.
  *
- * Ownership: the caller frees `*warnings` with gocore_etcd_string_free, and `*err`. Threads: any; blocks. Errors:
- * those of gocore_etcd_config_source_load. Since 0.3.
+ * Ownership: the caller frees `*warnings` with gocore_etcd_string_free, and `*err`.
+ * Threads: any; blocks.
+ * Errors: those of gocore_etcd_config_source_load. Since 0.3.
  */
 gocore_etcd_status gocore_etcd_config_source_warnings(gocore_etcd_config_source *source,
                                                       int64_t timeout_ms,
@@ -5065,11 +5580,13 @@ gocore_etcd_status gocore_etcd_config_source_warnings(gocore_etcd_config_source 
  * Cost: one request, and one or two more if another client has written in the meantime. If at most 100 values are
  * stored, only those that differ are written.
  *
- * Ownership: the caller frees `*err`. Threads: any; blocks. Errors: INVALID_ARGUMENT, also for a document that could
- * not be read back unchanged, such as one with two names that differ only in case; CONFLICT if the condition in
- * `options` does not hold; RESOURCE_EXHAUSTED if the document is too large for etcd; READ_ONLY; UNAVAILABLE,
- * DEADLINE_EXCEEDED if etcd is unavailable: gocore_etcd_error_maybe_applied says whether the document may have been
- * saved, or may still be; PERMISSION_DENIED; CLOSED. Since 0.2.
+ * Ownership: the caller frees `*err`.
+ * Threads: any; blocks.
+ * Errors: INVALID_ARGUMENT, also for a document that could not be read back unchanged, such as one with two names that
+ *   differ only in case; CONFLICT if the condition in `options` does not hold; RESOURCE_EXHAUSTED if the document is
+ *   too large for etcd; READ_ONLY; UNAVAILABLE, DEADLINE_EXCEEDED if etcd is unavailable:
+ *   gocore_etcd_error_maybe_applied says whether the document may have been saved, or may still be; PERMISSION_DENIED;
+ *   CLOSED. Since 0.2.
  */
 gocore_etcd_status gocore_etcd_config_source_save(gocore_etcd_config_source *source,
                                                   const char *json,
@@ -5084,8 +5601,9 @@ gocore_etcd_status gocore_etcd_config_source_save(gocore_etcd_config_source *sou
  *
  * The other parameters are those of gocore_etcd_config_source_save. `timeout_ms` applies to the load and to the save.
  *
- * Ownership: the caller frees `*err`. Threads: any; blocks. Errors: those of gocore_etcd_config_source_load and
- * gocore_etcd_config_source_save. Since 0.3.
+ * Ownership: the caller frees `*err`.
+ * Threads: any; blocks.
+ * Errors: those of gocore_etcd_config_source_load and gocore_etcd_config_source_save. Since 0.3.
  */
 gocore_etcd_status gocore_etcd_config_source_save_from(gocore_etcd_config_source *source,
                                                        gocore_etcd_config_source *other,
@@ -5096,8 +5614,10 @@ gocore_etcd_status gocore_etcd_config_source_save_from(gocore_etcd_config_source
 
 /* Frees a source. The stored document does not change, and subscriptions to it continue. NULL is allowed.
  *
- * Ownership: takes `source`. Threads: any; waits only for the running callback of a source of your own that nothing
- * else uses, and never inside a callback. Errors: none; in a forked child it does nothing. Since 0.2.
+ * Ownership: takes `source`.
+ * Threads: any; waits only for the running callback of a source of your own that nothing else uses, and never inside a
+ *   callback.
+ * Errors: none; in a forked child it does nothing. Since 0.2.
  */
 void gocore_etcd_config_source_free(gocore_etcd_config_source *source);
 
@@ -5109,29 +5629,37 @@ void gocore_etcd_config_source_free(gocore_etcd_config_source *source);
 
 /* The whole document after the change, as a JSON string. NULL if no document is stored.
  *
- * Ownership: a string that lives as long as `change`; NULL if `change` is NULL. Threads: any. Errors: none. Since 0.2.
+ * Ownership: a string that lives as long as `change`; NULL if `change` is NULL.
+ * Threads: any.
+ * Errors: none. Since 0.2.
  */
 const char *gocore_etcd_config_change_json(const gocore_etcd_config_change *change);
 
 /* The revision of the store after the change, for `if_revision` of gocore_etcd_config_save_options. 0 for a file,
  * because files have no revisions.
  *
- * Ownership: borrows `change`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.2.
+ * Ownership: borrows `change`; returns 0 if it is NULL.
+ * Threads: any.
+ * Errors: none. Since 0.2.
  */
 int64_t gocore_etcd_config_change_revision(const gocore_etcd_config_change *change);
 
 /* The number of values that were added, changed or removed since the previous change. For the first document, the
  * number of all its values. 0 if the same values were saved again.
  *
- * Ownership: borrows `change`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.2.
+ * Ownership: borrows `change`; returns 0 if it is NULL.
+ * Threads: any.
+ * Errors: none. Since 0.2.
  */
 size_t gocore_etcd_config_change_len(const gocore_etcd_config_change *change);
 
 /* The lower-case dotted path of the changed value at `index`, such as "server.port", or NULL beyond the last. The
  * paths are sorted. `*len` (which may be NULL) is the length.
  *
- * Ownership: a UTF-8 string that lives as long as `change`. It ends with NUL, and contains further NULs only if
- * another program has written them. NULL and 0 if `change` is NULL. Threads: any. Errors: none. Since 0.2.
+ * Ownership: a UTF-8 string that lives as long as `change`. It ends with NUL, and contains further NULs only if another
+ *   program has written them. NULL and 0 if `change` is NULL.
+ * Threads: any.
+ * Errors: none. Since 0.2.
  */
 const char *gocore_etcd_config_change_path(const gocore_etcd_config_change *change,
                                            size_t index,
@@ -5140,14 +5668,18 @@ const char *gocore_etcd_config_change_path(const gocore_etcd_config_change *chan
 /* A second handle of the same change, for a callback that wants to keep it. The content is shared, not copied. Returns
  * NULL for NULL.
  *
- * Ownership: the caller frees the result with gocore_etcd_config_change_free. Threads: any. Errors: none. Since 0.2.
+ * Ownership: the caller frees the result with gocore_etcd_config_change_free.
+ * Threads: any.
+ * Errors: none. Since 0.2.
  */
 gocore_etcd_config_change *gocore_etcd_config_change_clone(const gocore_etcd_config_change *change);
 
 /* Frees a change from gocore_etcd_config_change_clone. Changes that a callback borrows must not be freed. NULL is
  * allowed.
  *
- * Ownership: takes `change`. Threads: any. Errors: none. Since 0.2.
+ * Ownership: takes `change`.
+ * Threads: any.
+ * Errors: none. Since 0.2.
  */
 void gocore_etcd_config_change_free(gocore_etcd_config_change *change);
 
@@ -5198,8 +5730,9 @@ typedef void (*gocore_etcd_config_watch_callback)(void *user_data,
  * one.
  *
  * Ownership: the caller frees `*subscription` (which ends it) and `*err`; `user_data` is freed by `user_free`.
- * Threads: any; never waits. Errors: INVALID_ARGUMENT; CLOSED; RESOURCE_EXHAUSTED if the system provides no thread.
- * After an error the callback never runs. Since 0.2.
+ * Threads: any; never waits.
+ * Errors: INVALID_ARGUMENT; CLOSED; RESOURCE_EXHAUSTED if the system provides no thread. After an error the callback
+ *   never runs. Since 0.2.
  */
 gocore_etcd_status gocore_etcd_config_source_watch(gocore_etcd_config_source *source,
                                                    gocore_etcd_config_watch_callback callback,
@@ -5215,9 +5748,10 @@ gocore_etcd_status gocore_etcd_config_source_watch(gocore_etcd_config_source *so
  * DEADLINE_EXCEEDED, and if the client is closed meanwhile, CLOSED.
  *
  * Ownership: borrows `source`, which may be freed at once; the callback owns its document and error; `user_data` is
- * freed by `user_free` after the callback, or before this returns an error; the caller frees `*err`. Threads: any;
- * never waits. Errors: INVALID_ARGUMENT; RESOURCE_EXHAUSTED if the system provides no thread. After an error the
- * callback never runs. Since 0.2.
+ *   freed by `user_free` after the callback, or before this returns an error; the caller frees `*err`.
+ * Threads: any; never waits.
+ * Errors: INVALID_ARGUMENT; RESOURCE_EXHAUSTED if the system provides no thread. After an error the callback never
+ *   runs. Since 0.2.
  */
 gocore_etcd_status gocore_etcd_config_source_load_async(gocore_etcd_config_source *source,
                                                         int64_t timeout_ms,
@@ -5233,9 +5767,11 @@ gocore_etcd_status gocore_etcd_config_source_load_async(gocore_etcd_config_sourc
  * DEADLINE_EXCEEDED, and if the client is closed meanwhile, CLOSED.
  *
  * Ownership: borrows `source`, which may be freed at once; `json` and `options` are only read during the call; the
- * callback owns its error; `user_data` is freed by `user_free` after the callback, or before this returns an error;
- * the caller frees `*err`. Threads: any; never waits. Errors: INVALID_ARGUMENT; RESOURCE_EXHAUSTED if the system
- * provides no thread. After an error the callback never runs. Since 0.2.
+ *   callback owns its error; `user_data` is freed by `user_free` after the callback, or before this returns an error;
+ *   the caller frees `*err`.
+ * Threads: any; never waits.
+ * Errors: INVALID_ARGUMENT; RESOURCE_EXHAUSTED if the system provides no thread. After an error the callback never
+ *   runs. Since 0.2.
  */
 gocore_etcd_status gocore_etcd_config_source_save_async(gocore_etcd_config_source *source,
                                                         const char *json,
@@ -5253,9 +5789,10 @@ gocore_etcd_status gocore_etcd_config_source_save_async(gocore_etcd_config_sourc
  * DEADLINE_EXCEEDED, and if the client is closed meanwhile, CLOSED.
  *
  * Ownership: borrows `source`, which may be freed at once; so may `other`; the callback owns its error; `user_data` is
- * freed by `user_free` after the callback, or before this returns an error; the caller frees `*err`. Threads: any;
- * never waits. Errors: INVALID_ARGUMENT; RESOURCE_EXHAUSTED if the system provides no thread. After an error the
- * callback never runs. Since 0.3.
+ *   freed by `user_free` after the callback, or before this returns an error; the caller frees `*err`.
+ * Threads: any; never waits.
+ * Errors: INVALID_ARGUMENT; RESOURCE_EXHAUSTED if the system provides no thread. After an error the callback never
+ *   runs. Since 0.3.
  */
 gocore_etcd_status gocore_etcd_config_source_save_from_async(gocore_etcd_config_source *source,
                                                              gocore_etcd_config_source *other,
@@ -5275,62 +5812,71 @@ gocore_etcd_status gocore_etcd_config_source_save_from_async(gocore_etcd_config_
 
 /* The number of versions.
  *
- * Ownership: borrows `history`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.3.
+ * Ownership: borrows `history`; returns 0 if it is NULL.
+ * Threads: any.
+ * Errors: none. Since 0.3.
  */
 size_t gocore_etcd_config_history_len(const gocore_etcd_config_history *history);
 
 /* The number of the version at `index`. Versions count from 1.
  *
- * Ownership: borrows `history`; returns 0 if it is NULL or `index` is beyond the last. Threads: any. Errors: none.
- * Since 0.3.
+ * Ownership: borrows `history`; returns 0 if it is NULL or `index` is beyond the last.
+ * Threads: any.
+ * Errors: none. Since 0.3.
  */
 int64_t gocore_etcd_config_history_version(const gocore_etcd_config_history *history,
                                            size_t index);
 
 /* The revision of the save at `index`. For changes by others, that of their newest value.
  *
- * Ownership: borrows `history`; returns 0 if it is NULL or `index` is beyond the last. Threads: any. Errors: none.
- * Since 0.3.
+ * Ownership: borrows `history`; returns 0 if it is NULL or `index` is beyond the last.
+ * Threads: any.
+ * Errors: none. Since 0.3.
  */
 int64_t gocore_etcd_config_history_revision(const gocore_etcd_config_history *history,
                                             size_t index);
 
 /* When the version at `index` was recorded, in seconds since 1970, by the clock of the recording host.
  *
- * Ownership: borrows `history`; returns 0 if it is NULL or `index` is beyond the last. Threads: any. Errors: none.
- * Since 0.3.
+ * Ownership: borrows `history`; returns 0 if it is NULL or `index` is beyond the last.
+ * Threads: any.
+ * Errors: none. Since 0.3.
  */
 int64_t gocore_etcd_config_history_time(const gocore_etcd_config_history *history,
                                         size_t index);
 
 /* The size of the stored content of the version at `index`, in bytes. 0 for a deletion.
  *
- * Ownership: borrows `history`; returns 0 if it is NULL or `index` is beyond the last. Threads: any. Errors: none.
- * Since 0.3.
+ * Ownership: borrows `history`; returns 0 if it is NULL or `index` is beyond the last.
+ * Threads: any.
+ * Errors: none. Since 0.3.
  */
 uint64_t gocore_etcd_config_history_size(const gocore_etcd_config_history *history,
                                          size_t index);
 
 /* Whether programs that record no history wrote the version at `index`, with one or several changes.
  *
- * Ownership: borrows `history`; returns 0 if it is NULL or `index` is beyond the last. Threads: any. Errors: none.
- * Since 0.3.
+ * Ownership: borrows `history`; returns 0 if it is NULL or `index` is beyond the last.
+ * Threads: any.
+ * Errors: none. Since 0.3.
  */
 bool gocore_etcd_config_history_by_others(const gocore_etcd_config_history *history,
                                           size_t index);
 
 /* The etcd user who saved the version at `index`, or the login name if there was none. "" for changes by others.
  *
- * Ownership: a string that lives as long as `history`; NULL if that is NULL or `index` is beyond the last. Threads:
- * any. Errors: none. Since 0.3.
+ * Ownership: a string that lives as long as `history`; NULL if that is NULL or `index` is beyond the last.
+ * Threads: any.
+ * Errors: none. Since 0.3.
  */
 const char *gocore_etcd_config_history_user(const gocore_etcd_config_history *history,
                                             size_t index);
 
 /* The host that saved the version at `index`. "" for changes by others.
  *
- * Ownership: a string that lives as long as `history`; NULL if that is NULL or `index` is beyond the last. Threads:
- * any. Errors: none. Since 0.3.
+ * Ownership: a string that lives as long as `history`; NULL if that is NULL or `index` is beyond the last.
+ * Threads: any.
+ * Errors: none. Since 0.3.
  */
 const char *gocore_etcd_config_history_host(const gocore_etcd_config_history *history,
                                             size_t index);
@@ -5338,23 +5884,27 @@ const char *gocore_etcd_config_history_host(const gocore_etcd_config_history *hi
 /* What was done at `index`, as a human-readable string such as "save" or "rollback to version 3". "damaged" for an
  * entry that cannot be read.
  *
- * Ownership: a string that lives as long as `history`; NULL if that is NULL or `index` is beyond the last. Threads:
- * any. Errors: none. Since 0.3.
+ * Ownership: a string that lives as long as `history`; NULL if that is NULL or `index` is beyond the last.
+ * Threads: any.
+ * Errors: none. Since 0.3.
  */
 const char *gocore_etcd_config_history_action(const gocore_etcd_config_history *history,
                                               size_t index);
 
 /* The message of the save at `index`; may be "".
  *
- * Ownership: a string that lives as long as `history`; NULL if that is NULL or `index` is beyond the last. Threads:
- * any. Errors: none. Since 0.3.
+ * Ownership: a string that lives as long as `history`; NULL if that is NULL or `index` is beyond the last.
+ * Threads: any.
+ * Errors: none. Since 0.3.
  */
 const char *gocore_etcd_config_history_message(const gocore_etcd_config_history *history,
                                                size_t index);
 
 /* Frees a list of versions. NULL is allowed.
  *
- * Ownership: takes `history`. Threads: any. Errors: none. Since 0.3.
+ * Ownership: takes `history`.
+ * Threads: any.
+ * Errors: none. Since 0.3.
  */
 void gocore_etcd_config_history_free(gocore_etcd_config_history *history);
 
@@ -5382,8 +5932,10 @@ typedef void (*gocore_etcd_config_history_callback)(void *user_data,
  *
  * `timeout_ms`: 0 is the client's request timeout. Cost: one request, which reads no version's content.
  *
- * Ownership: the caller frees `*history` and `*err`. Threads: any; blocks. Errors: INVALID_ARGUMENT; UNSUPPORTED for a
- * file; UNAVAILABLE, DEADLINE_EXCEEDED if etcd is unavailable; PERMISSION_DENIED; CLOSED. Since 0.3.
+ * Ownership: the caller frees `*history` and `*err`.
+ * Threads: any; blocks.
+ * Errors: INVALID_ARGUMENT; UNSUPPORTED for a file; UNAVAILABLE, DEADLINE_EXCEEDED if etcd is unavailable;
+ *   PERMISSION_DENIED; CLOSED. Since 0.3.
  */
 gocore_etcd_status gocore_etcd_config_source_history(gocore_etcd_config_source *source,
                                                      int64_t timeout_ms,
@@ -5394,10 +5946,11 @@ gocore_etcd_status gocore_etcd_config_source_history(gocore_etcd_config_source *
  *
  * `timeout_ms`: 0 is the client's request timeout for each request. Cost: two requests for a version.
  *
- * Ownership: the caller frees `*json` with gocore_etcd_string_free, and `*err`. Threads: any; blocks. Errors:
- * INVALID_ARGUMENT; NOT_FOUND for a version that is unknown, was pruned, or is a deletion; MALFORMED if it is damaged
- * or has a value that cannot be parsed; UNSUPPORTED for a file; UNAVAILABLE, DEADLINE_EXCEEDED if etcd is unavailable;
- * PERMISSION_DENIED; CLOSED. Since 0.3.
+ * Ownership: the caller frees `*json` with gocore_etcd_string_free, and `*err`.
+ * Threads: any; blocks.
+ * Errors: INVALID_ARGUMENT; NOT_FOUND for a version that is unknown, was pruned, or is a deletion; MALFORMED if it is
+ *   damaged or has a value that cannot be parsed; UNSUPPORTED for a file; UNAVAILABLE, DEADLINE_EXCEEDED if etcd is
+ *   unavailable; PERMISSION_DENIED; CLOSED. Since 0.3.
  */
 gocore_etcd_status gocore_etcd_config_source_load_version(gocore_etcd_config_source *source,
                                                           int64_t version,
@@ -5412,11 +5965,12 @@ gocore_etcd_status gocore_etcd_config_source_load_version(gocore_etcd_config_sou
  * `options` may be NULL. `timeout_ms`: 0 is the client's request timeout for each request. Cost: four requests for a
  * version.
  *
- * Ownership: the caller frees `*err`. Threads: any; blocks. Errors: INVALID_ARGUMENT; NOT_FOUND for a version that is
- * unknown, was pruned, or is a deletion; MALFORMED if it is damaged; CONFLICT if another client saves during the call,
- * or the condition in `options` does not hold; UNSUPPORTED for a file; UNAVAILABLE, DEADLINE_EXCEEDED if etcd is
- * unavailable: gocore_etcd_error_maybe_applied says whether the version may have been saved; PERMISSION_DENIED;
- * CLOSED. Since 0.3.
+ * Ownership: the caller frees `*err`.
+ * Threads: any; blocks.
+ * Errors: INVALID_ARGUMENT; NOT_FOUND for a version that is unknown, was pruned, or is a deletion; MALFORMED if it is
+ *   damaged; CONFLICT if another client saves during the call, or the condition in `options` does not hold; UNSUPPORTED
+ *   for a file; UNAVAILABLE, DEADLINE_EXCEEDED if etcd is unavailable: gocore_etcd_error_maybe_applied says whether the
+ *   version may have been saved; PERMISSION_DENIED; CLOSED. Since 0.3.
  */
 gocore_etcd_status gocore_etcd_config_source_rollback(gocore_etcd_config_source *source,
                                                       int64_t version,
@@ -5430,8 +5984,10 @@ gocore_etcd_status gocore_etcd_config_source_rollback(gocore_etcd_config_source 
  *
  * `timeout_ms`: 0 is the client's request timeout. Cost: one request.
  *
- * Ownership: the caller frees `*err`. Threads: any; blocks. Errors: INVALID_ARGUMENT; UNSUPPORTED for a file;
- * UNAVAILABLE, DEADLINE_EXCEEDED if etcd is unavailable; PERMISSION_DENIED; CLOSED. Since 0.3.
+ * Ownership: the caller frees `*err`.
+ * Threads: any; blocks.
+ * Errors: INVALID_ARGUMENT; UNSUPPORTED for a file; UNAVAILABLE, DEADLINE_EXCEEDED if etcd is unavailable;
+ *   PERMISSION_DENIED; CLOSED. Since 0.3.
  */
 gocore_etcd_status gocore_etcd_config_source_forget_history(gocore_etcd_config_source *source,
                                                             int64_t timeout_ms,
@@ -5444,9 +6000,10 @@ gocore_etcd_status gocore_etcd_config_source_forget_history(gocore_etcd_config_s
  * DEADLINE_EXCEEDED, and if the client is closed meanwhile, CLOSED.
  *
  * Ownership: borrows `source`, which may be freed at once; the callback owns its list and error; `user_data` is freed
- * by `user_free` after the callback, or before this returns an error; the caller frees `*err`. Threads: any; never
- * waits. Errors: INVALID_ARGUMENT; UNSUPPORTED for a file; RESOURCE_EXHAUSTED if the system provides no thread. After
- * an error the callback never runs. Since 0.3.
+ *   by `user_free` after the callback, or before this returns an error; the caller frees `*err`.
+ * Threads: any; never waits.
+ * Errors: INVALID_ARGUMENT; UNSUPPORTED for a file; RESOURCE_EXHAUSTED if the system provides no thread. After an error
+ *   the callback never runs. Since 0.3.
  */
 gocore_etcd_status gocore_etcd_config_source_history_async(gocore_etcd_config_source *source,
                                                            int64_t timeout_ms,
@@ -5462,9 +6019,10 @@ gocore_etcd_status gocore_etcd_config_source_history_async(gocore_etcd_config_so
  * DEADLINE_EXCEEDED, and if the client is closed meanwhile, CLOSED.
  *
  * Ownership: borrows `source`, which may be freed at once; the callback owns its document and error; `user_data` is
- * freed by `user_free` after the callback, or before this returns an error; the caller frees `*err`. Threads: any;
- * never waits. Errors: INVALID_ARGUMENT; UNSUPPORTED for a file; RESOURCE_EXHAUSTED if the system provides no thread.
- * After an error the callback never runs. Since 0.3.
+ *   freed by `user_free` after the callback, or before this returns an error; the caller frees `*err`.
+ * Threads: any; never waits.
+ * Errors: INVALID_ARGUMENT; UNSUPPORTED for a file; RESOURCE_EXHAUSTED if the system provides no thread. After an error
+ *   the callback never runs. Since 0.3.
  */
 gocore_etcd_status gocore_etcd_config_source_load_version_async(gocore_etcd_config_source *source,
                                                                 int64_t version,
@@ -5481,9 +6039,10 @@ gocore_etcd_status gocore_etcd_config_source_load_version_async(gocore_etcd_conf
  * DEADLINE_EXCEEDED, and if the client is closed meanwhile, CLOSED.
  *
  * Ownership: borrows `source`, which may be freed at once; the callback owns its error; `user_data` is freed by
- * `user_free` after the callback, or before this returns an error; the caller frees `*err`. Threads: any; never waits.
- * Errors: INVALID_ARGUMENT; UNSUPPORTED for a file; RESOURCE_EXHAUSTED if the system provides no thread. After an
- * error the callback never runs. Since 0.3.
+ *   `user_free` after the callback, or before this returns an error; the caller frees `*err`.
+ * Threads: any; never waits.
+ * Errors: INVALID_ARGUMENT; UNSUPPORTED for a file; RESOURCE_EXHAUSTED if the system provides no thread. After an error
+ *   the callback never runs. Since 0.3.
  */
 gocore_etcd_status gocore_etcd_config_source_rollback_async(gocore_etcd_config_source *source,
                                                             int64_t version,
@@ -5501,9 +6060,10 @@ gocore_etcd_status gocore_etcd_config_source_rollback_async(gocore_etcd_config_s
  * DEADLINE_EXCEEDED, and if the client is closed meanwhile, CLOSED.
  *
  * Ownership: borrows `source`, which may be freed at once; the callback owns its error; `user_data` is freed by
- * `user_free` after the callback, or before this returns an error; the caller frees `*err`. Threads: any; never waits.
- * Errors: INVALID_ARGUMENT; UNSUPPORTED for a file; RESOURCE_EXHAUSTED if the system provides no thread. After an
- * error the callback never runs. Since 0.3.
+ *   `user_free` after the callback, or before this returns an error; the caller frees `*err`.
+ * Threads: any; never waits.
+ * Errors: INVALID_ARGUMENT; UNSUPPORTED for a file; RESOURCE_EXHAUSTED if the system provides no thread. After an error
+ *   the callback never runs. Since 0.3.
  */
 gocore_etcd_status gocore_etcd_config_source_forget_history_async(gocore_etcd_config_source *source,
                                                                   int64_t timeout_ms,
@@ -5613,10 +6173,11 @@ typedef void (*gocore_etcd_config_update_callback)(void *user_data,
  *
  * `validate` may be NULL: then every configuration that can be read is accepted.
  *
- * Ownership: the caller frees `*manager` and `*err`; `settings` are only read during the call, and their sources may
- * be freed after it; `user_data` is freed by `user_free` after the last call of `validate`, once the manager is freed,
- * or before this returns an error. Threads: any; never waits. Errors: INVALID_ARGUMENT; RESOURCE_EXHAUSTED if the
- * system provides no thread. Since 0.2.
+ * Ownership: the caller frees `*manager` and `*err`; `settings` are only read during the call, and their sources may be
+ *   freed after it; `user_data` is freed by `user_free` after the last call of `validate`, once the manager is freed,
+ *   or before this returns an error.
+ * Threads: any; never waits.
+ * Errors: INVALID_ARGUMENT; RESOURCE_EXHAUSTED if the system provides no thread. Since 0.2.
  */
 gocore_etcd_status gocore_etcd_config_manager_new(const gocore_etcd_config_manager_settings *settings,
                                                   gocore_etcd_config_validate_callback validate,
@@ -5632,10 +6193,11 @@ gocore_etcd_status gocore_etcd_config_manager_new(const gocore_etcd_config_manag
  * gocore_etcd_config_manager_last_error returns the error, unless a watch will report its changes. `timeout_ms`: 0 is
  * no timeout for the whole call; each request has the request timeout of its source's client.
  *
- * Ownership: borrows `manager`; the caller frees `*err`. Threads: any; blocks, and runs the validator. Errors:
- * INVALID_ARGUMENT, also for an environment variable of the wrong type; MALFORMED if a source cannot be read, with the
- * place, or if the validator refuses the configuration; UNAVAILABLE, DEADLINE_EXCEEDED if the base cannot be reached;
- * PERMISSION_DENIED; CLOSED. After an error the active configuration stays. Since 0.2.
+ * Ownership: borrows `manager`; the caller frees `*err`.
+ * Threads: any; blocks, and runs the validator.
+ * Errors: INVALID_ARGUMENT, also for an environment variable of the wrong type; MALFORMED if a source cannot be read,
+ *   with the place, or if the validator refuses the configuration; UNAVAILABLE, DEADLINE_EXCEEDED if the base cannot be
+ *   reached; PERMISSION_DENIED; CLOSED. After an error the active configuration stays. Since 0.2.
  */
 gocore_etcd_status gocore_etcd_config_manager_read(gocore_etcd_config_manager *manager,
                                                    int64_t timeout_ms,
@@ -5648,14 +6210,15 @@ gocore_etcd_status gocore_etcd_config_manager_read(gocore_etcd_config_manager *m
  * since stays. If nothing was read yet, all values are stored. Values from overrides, environment variables and
  * overlays still take precedence. `timeout_ms`: as for gocore_etcd_config_manager_read.
  *
- * Ownership: borrows `manager`; the caller frees `*err`. Threads: any; blocks, and runs the validator, for `json` and,
- * if it differs, for the configuration that results from all sources. Errors: CONFLICT if another client has changed
- * the same value, or once if `json` has a value that an overlay no longer sets, see gocore_etcd_config_manager_update;
- * INVALID_ARGUMENT, also if the validator refuses the configuration, if it would store a secret or a list of another
- * layer, or if it omits an entry that the defaults have: the default would apply again; READ_ONLY;
- * RESOURCE_EXHAUSTED if it is too large for etcd; UNAVAILABLE, DEADLINE_EXCEEDED if the base cannot be reached:
- * gocore_etcd_error_maybe_applied says whether it may be stored nevertheless; PERMISSION_DENIED; CLOSED. After an
- * error the active configuration stays. Since 0.2.
+ * Ownership: borrows `manager`; the caller frees `*err`.
+ * Threads: any; blocks, and runs the validator, for `json` and, if it differs, for the configuration that results from
+ *   all sources.
+ * Errors: CONFLICT if another client has changed the same value, or once if `json` has a value that an overlay no
+ *   longer sets, see gocore_etcd_config_manager_update; INVALID_ARGUMENT, also if the validator refuses the
+ *   configuration, if it would store a secret or a list of another layer, or if it omits an entry that the defaults
+ *   have: the default would apply again; READ_ONLY; RESOURCE_EXHAUSTED if it is too large for etcd; UNAVAILABLE,
+ *   DEADLINE_EXCEEDED if the base cannot be reached: gocore_etcd_error_maybe_applied says whether it may be stored
+ *   nevertheless; PERMISSION_DENIED; CLOSED. After an error the active configuration stays. Since 0.2.
  */
 gocore_etcd_status gocore_etcd_config_manager_write(gocore_etcd_config_manager *manager,
                                                     const char *json,
@@ -5665,8 +6228,9 @@ gocore_etcd_status gocore_etcd_config_manager_write(gocore_etcd_config_manager *
 /* Sets the new configuration, as a JSON string. The last call counts. The update returns the error if it is not a JSON
  * object.
  *
- * Ownership: borrows both; `json` is copied. Threads: that of the callback; never waits. Errors: none; NULL is
- * ignored. Since 0.2.
+ * Ownership: borrows both; `json` is copied.
+ * Threads: that of the callback; never waits.
+ * Errors: none; NULL is ignored. Since 0.2.
  */
 void gocore_etcd_config_draft_set(gocore_etcd_config_draft *draft,
                                   const char *json);
@@ -5677,7 +6241,8 @@ void gocore_etcd_config_draft_set(gocore_etcd_config_draft *draft,
  *
  * `timeout_ms`: as for gocore_etcd_config_manager_read.
  *
- * Ownership: borrows `manager`; the caller frees `*err`. Threads: any; blocks, and runs `change` and the validator.
+ * Ownership: borrows `manager`; the caller frees `*err`.
+ * Threads: any; blocks, and runs `change` and the validator.
  * Errors: those of gocore_etcd_config_manager_read and gocore_etcd_config_manager_write, except CONFLICT. Since 0.2.
  */
 gocore_etcd_status gocore_etcd_config_manager_update(gocore_etcd_config_manager *manager,
@@ -5689,15 +6254,17 @@ gocore_etcd_status gocore_etcd_config_manager_update(gocore_etcd_config_manager 
 /* For how many milliseconds there may have been a newer configuration than the active one: 0 while all sources are
  * watched and can be read, -1 before the base was read.
  *
- * Ownership: borrows `manager`. Threads: any; never waits. Errors: none; 0 if `manager` is NULL, -1 in a forked child.
- * Since 0.2.
+ * Ownership: borrows `manager`.
+ * Threads: any; never waits.
+ * Errors: none; 0 if `manager` is NULL, -1 in a forked child. Since 0.2.
  */
 int64_t gocore_etcd_config_manager_age(const gocore_etcd_config_manager *manager);
 
 /* The active configuration, as a JSON string. Before the first read, the defaults.
  *
- * Ownership: the caller frees the result with gocore_etcd_string_free; NULL if `manager` is NULL. Threads: any; never
- * waits. Errors: none; NULL in a forked child. Since 0.2.
+ * Ownership: the caller frees the result with gocore_etcd_string_free; NULL if `manager` is NULL.
+ * Threads: any; never waits.
+ * Errors: none; NULL in a forked child. Since 0.2.
  */
 char *gocore_etcd_config_manager_get(const gocore_etcd_config_manager *manager);
 
@@ -5708,10 +6275,11 @@ char *gocore_etcd_config_manager_get(const gocore_etcd_config_manager *manager);
  * `timeout_ms` is for reading, as for gocore_etcd_config_manager_read; but with GOCORE_ETCD_WAIT_FOREVER it waits
  * until the base can be reached.
  *
- * Ownership: borrows `manager`; the caller frees `*err`. Threads: any; blocks, and runs the validator, which from then
- * on also runs where callbacks run. Errors: those of gocore_etcd_config_manager_read; UNSUPPORTED if no source can be
- * watched. If the base cannot be reached, which is a retryable error, its sources are watched anyway, and the stored
- * configuration applies as soon as it can be read. After another error a previous watch continues. Since 0.2.
+ * Ownership: borrows `manager`; the caller frees `*err`.
+ * Threads: any; blocks, and runs the validator, which from then on also runs where callbacks run.
+ * Errors: those of gocore_etcd_config_manager_read; UNSUPPORTED if no source can be watched. If the base cannot be
+ *   reached, which is a retryable error, its sources are watched anyway, and the stored configuration applies as soon
+ *   as it can be read. After another error a previous watch continues. Since 0.2.
  */
 gocore_etcd_status gocore_etcd_config_manager_start_watch(gocore_etcd_config_manager *manager,
                                                           int64_t timeout_ms,
@@ -5722,8 +6290,10 @@ gocore_etcd_status gocore_etcd_config_manager_start_watch(gocore_etcd_config_man
  *
  * `timeout_ms`: 0 and GOCORE_ETCD_WAIT_FOREVER mean no timeout.
  *
- * Ownership: borrows `manager`; the caller frees `*err`. Threads: any; blocks. Errors: INVALID_ARGUMENT;
- * DEADLINE_EXCEEDED if the validator still runs, but the watch has ended nevertheless. Since 0.2.
+ * Ownership: borrows `manager`; the caller frees `*err`.
+ * Threads: any; blocks.
+ * Errors: INVALID_ARGUMENT; DEADLINE_EXCEEDED if the validator still runs, but the watch has ended nevertheless. Since
+ *   0.2.
  */
 gocore_etcd_status gocore_etcd_config_manager_stop_watch(gocore_etcd_config_manager *manager,
                                                          int64_t timeout_ms,
@@ -5733,15 +6303,18 @@ gocore_etcd_status gocore_etcd_config_manager_stop_watch(gocore_etcd_config_mana
  * source has had no connection for some seconds. Also the failure of a change callback, until another configuration is
  * active. NULL otherwise.
  *
- * Ownership: the caller frees the result with gocore_etcd_error_free; NULL if `manager` is NULL. Threads: any; never
- * waits. Errors: none; NULL in a forked child. Since 0.2.
+ * Ownership: the caller frees the result with gocore_etcd_error_free; NULL if `manager` is NULL.
+ * Threads: any; never waits.
+ * Errors: none; NULL in a forked child. Since 0.2.
  */
 gocore_etcd_error *gocore_etcd_config_manager_last_error(const gocore_etcd_config_manager *manager);
 
 /* Returns to the initial state: ends the watch and the subscriptions, and applies the defaults. What is stored does
  * not change. NULL is allowed.
  *
- * Ownership: borrows `manager`. Threads: any; never waits. Errors: none; in a forked child it does nothing. Since 0.2.
+ * Ownership: borrows `manager`.
+ * Threads: any; never waits.
+ * Errors: none; in a forked child it does nothing. Since 0.2.
  */
 void gocore_etcd_config_manager_reset(gocore_etcd_config_manager *manager);
 
@@ -5751,8 +6324,10 @@ void gocore_etcd_config_manager_reset(gocore_etcd_config_manager *manager);
  * for a manager without a source in etcd after gocore_etcd_config_manager_stop_watch. Otherwise, and while the validator
  * or a call on the manager still runs, it runs later, as a callback.
  *
- * Ownership: takes `manager`. Threads: any; waits only for the running callbacks of sources of your own that nothing
- * else uses, and never inside a callback. Errors: none; in a forked child it does nothing. Since 0.2.
+ * Ownership: takes `manager`.
+ * Threads: any; waits only for the running callbacks of sources of your own that nothing else uses, and never inside a
+ *   callback.
+ * Errors: none; in a forked child it does nothing. Since 0.2.
  */
 void gocore_etcd_config_manager_free(gocore_etcd_config_manager *manager);
 
@@ -5780,8 +6355,10 @@ typedef void (*gocore_etcd_config_manager_error_callback)(void *user_data,
  * when the manager is freed; `user_free` runs then.
  *
  * Ownership: borrows `manager`; the caller frees `*subscription` (which ends it) and `*err`; `user_data` is freed by
- * `user_free`. Threads: any; never waits. Errors: INVALID_ARGUMENT; RESOURCE_EXHAUSTED if the system provides no
- * thread. After an error the callback never runs. Since 0.2.
+ *   `user_free`.
+ * Threads: any; never waits.
+ * Errors: INVALID_ARGUMENT; RESOURCE_EXHAUSTED if the system provides no thread. After an error the callback never
+ *   runs. Since 0.2.
  */
 gocore_etcd_status gocore_etcd_config_manager_on_change(gocore_etcd_config_manager *manager,
                                                         gocore_etcd_config_manager_change_callback callback,
@@ -5795,8 +6372,9 @@ gocore_etcd_status gocore_etcd_config_manager_on_change(gocore_etcd_config_manag
  * status INTERNAL, which gocore_etcd_config_manager_last_error returns until another configuration is active. Returns
  * false outside of such a callback.
  *
- * Ownership: `why` is copied; returns false if it is NULL. Threads: that of the callback; never waits. Errors: none.
- * Since 0.3.
+ * Ownership: `why` is copied; returns false if it is NULL.
+ * Threads: that of the callback; never waits.
+ * Errors: none. Since 0.3.
  */
 bool gocore_etcd_config_manager_fail_current_change(const char *why);
 
@@ -5809,8 +6387,10 @@ bool gocore_etcd_config_manager_fail_current_change(const char *why);
  * as for gocore_etcd_config_manager_on_change.
  *
  * Ownership: borrows `manager`; the caller frees `*subscription` (which ends it) and `*err`; `user_data` is freed by
- * `user_free`. Threads: any; never waits. Errors: INVALID_ARGUMENT; RESOURCE_EXHAUSTED if the system provides no
- * thread. After an error the callback never runs. Since 0.2.
+ *   `user_free`.
+ * Threads: any; never waits.
+ * Errors: INVALID_ARGUMENT; RESOURCE_EXHAUSTED if the system provides no thread. After an error the callback never
+ *   runs. Since 0.2.
  */
 gocore_etcd_status gocore_etcd_config_manager_on_error(gocore_etcd_config_manager *manager,
                                                        gocore_etcd_config_manager_error_callback callback,
@@ -5825,9 +6405,10 @@ gocore_etcd_status gocore_etcd_config_manager_on_error(gocore_etcd_config_manage
  * The other parameters are those of gocore_etcd_config_manager_read. The validator runs where callbacks run.
  *
  * Ownership: borrows `manager`, which may be freed at once; the callback owns its error; `user_data` is freed by
- * `user_free` after the callback, or before this returns an error; the caller frees `*err`. Threads: any; never waits.
+ *   `user_free` after the callback, or before this returns an error; the caller frees `*err`.
+ * Threads: any; never waits.
  * Errors: INVALID_ARGUMENT; RESOURCE_EXHAUSTED if the system provides no thread. After an error the callback never
- * runs. Since 0.2.
+ *   runs. Since 0.2.
  */
 gocore_etcd_status gocore_etcd_config_manager_read_async(gocore_etcd_config_manager *manager,
                                                          int64_t timeout_ms,
@@ -5842,9 +6423,11 @@ gocore_etcd_status gocore_etcd_config_manager_read_async(gocore_etcd_config_mana
  * The other parameters are those of gocore_etcd_config_manager_write. The validator runs where callbacks run.
  *
  * Ownership: borrows `manager`, which may be freed at once; `json` is only read during the call; the callback owns its
- * error; `user_data` is freed by `user_free` after the callback, or before this returns an error; the caller frees
- * `*err`. Threads: any; never waits. Errors: INVALID_ARGUMENT; RESOURCE_EXHAUSTED if the system provides no thread.
- * After an error the callback never runs. Since 0.2.
+ *   error; `user_data` is freed by `user_free` after the callback, or before this returns an error; the caller frees
+ *   `*err`.
+ * Threads: any; never waits.
+ * Errors: INVALID_ARGUMENT; RESOURCE_EXHAUSTED if the system provides no thread. After an error the callback never
+ *   runs. Since 0.2.
  */
 gocore_etcd_status gocore_etcd_config_manager_write_async(gocore_etcd_config_manager *manager,
                                                           const char *json,
@@ -5862,9 +6445,11 @@ gocore_etcd_status gocore_etcd_config_manager_write_async(gocore_etcd_config_man
  * `callback` may run at the same time.
  *
  * Ownership: borrows `manager`, which may be freed at once; the callback owns its error; `user_data` is freed by
- * `user_free` when neither `change` nor `callback` will run again, or before this returns an error; the caller frees
- * `*err`. Threads: any; never waits. Errors: INVALID_ARGUMENT; RESOURCE_EXHAUSTED if the system provides no thread.
- * After an error neither of them ever runs. Since 0.2.
+ *   `user_free` when neither `change` nor `callback` will run again, or before this returns an error; the caller frees
+ *   `*err`.
+ * Threads: any; never waits.
+ * Errors: INVALID_ARGUMENT; RESOURCE_EXHAUSTED if the system provides no thread. After an error neither of them ever
+ *   runs. Since 0.2.
  */
 gocore_etcd_status gocore_etcd_config_manager_update_async(gocore_etcd_config_manager *manager,
                                                            gocore_etcd_config_update_callback change,
@@ -5880,9 +6465,10 @@ gocore_etcd_status gocore_etcd_config_manager_update_async(gocore_etcd_config_ma
  * The other parameters are those of gocore_etcd_config_manager_start_watch. The validator runs where callbacks run.
  *
  * Ownership: borrows `manager`, which may be freed at once, but then nothing is watched; the callback owns its error;
- * `user_data` is freed by `user_free` after the callback, or before this returns an error; the caller frees `*err`.
- * Threads: any; never waits. Errors: INVALID_ARGUMENT; RESOURCE_EXHAUSTED if the system provides no thread. After an
- * error the callback never runs. Since 0.2.
+ *   `user_data` is freed by `user_free` after the callback, or before this returns an error; the caller frees `*err`.
+ * Threads: any; never waits.
+ * Errors: INVALID_ARGUMENT; RESOURCE_EXHAUSTED if the system provides no thread. After an error the callback never
+ *   runs. Since 0.2.
  */
 gocore_etcd_status gocore_etcd_config_manager_start_watch_async(gocore_etcd_config_manager *manager,
                                                                 int64_t timeout_ms,
@@ -5905,11 +6491,12 @@ gocore_etcd_status gocore_etcd_config_manager_start_watch_async(gocore_etcd_conf
  * `message` may be NULL; a base with a history records it, and others refuse it. `timeout_ms`: as for
  * gocore_etcd_config_manager_read.
  *
- * Ownership: borrows `manager`; the caller frees `*err`. Threads: any; blocks, and runs the validator. Errors:
- * INVALID_ARGUMENT, also if the result is refused, or if the path leads into a scalar or beyond the end of a list;
- * MALFORMED if the base is not valid YAML; READ_ONLY; RESOURCE_EXHAUSTED if it is too large for etcd; UNAVAILABLE,
- * DEADLINE_EXCEEDED if the base cannot be reached: gocore_etcd_error_maybe_applied says whether it may be stored
- * nevertheless; PERMISSION_DENIED; CLOSED. After an error the active configuration stays. Since 0.4.
+ * Ownership: borrows `manager`; the caller frees `*err`.
+ * Threads: any; blocks, and runs the validator.
+ * Errors: INVALID_ARGUMENT, also if the result is refused, or if the path leads into a scalar or beyond the end of a
+ *   list; MALFORMED if the base is not valid YAML; READ_ONLY; RESOURCE_EXHAUSTED if it is too large for etcd;
+ *   UNAVAILABLE, DEADLINE_EXCEEDED if the base cannot be reached: gocore_etcd_error_maybe_applied says whether it may
+ *   be stored nevertheless; PERMISSION_DENIED; CLOSED. After an error the active configuration stays. Since 0.4.
  */
 gocore_etcd_status gocore_etcd_config_manager_set(gocore_etcd_config_manager *manager,
                                                   const char *path,
@@ -5923,9 +6510,10 @@ gocore_etcd_status gocore_etcd_config_manager_set(gocore_etcd_config_manager *ma
  *
  * `message` may be NULL. The other parameters are those of gocore_etcd_config_manager_set.
  *
- * Ownership: borrows `manager`; the caller frees `*err`. Threads: any; blocks, and runs the validator. Errors: those
- * of gocore_etcd_config_manager_set; NOT_FOUND if neither the base nor the active configuration has the path. Since
- * 0.4.
+ * Ownership: borrows `manager`; the caller frees `*err`.
+ * Threads: any; blocks, and runs the validator.
+ * Errors: those of gocore_etcd_config_manager_set; NOT_FOUND if neither the base nor the active configuration has the
+ *   path. Since 0.4.
  */
 gocore_etcd_status gocore_etcd_config_manager_unset(gocore_etcd_config_manager *manager,
                                                     const char *path,
@@ -5939,9 +6527,11 @@ gocore_etcd_status gocore_etcd_config_manager_unset(gocore_etcd_config_manager *
  * The other parameters are those of gocore_etcd_config_manager_set. The validator runs where callbacks run.
  *
  * Ownership: borrows `manager`, which may be freed at once; the strings are only read during the call; the callback
- * owns its error; `user_data` is freed by `user_free` after the callback, or before this returns an error; the caller
- * frees `*err`. Threads: any; never waits. Errors: INVALID_ARGUMENT; RESOURCE_EXHAUSTED if the system provides no
- * thread. After an error the callback never runs. Since 0.4.
+ *   owns its error; `user_data` is freed by `user_free` after the callback, or before this returns an error; the caller
+ *   frees `*err`.
+ * Threads: any; never waits.
+ * Errors: INVALID_ARGUMENT; RESOURCE_EXHAUSTED if the system provides no thread. After an error the callback never
+ *   runs. Since 0.4.
  */
 gocore_etcd_status gocore_etcd_config_manager_set_async(gocore_etcd_config_manager *manager,
                                                         const char *path,
@@ -5959,9 +6549,11 @@ gocore_etcd_status gocore_etcd_config_manager_set_async(gocore_etcd_config_manag
  * The other parameters are those of gocore_etcd_config_manager_unset. The validator runs where callbacks run.
  *
  * Ownership: borrows `manager`, which may be freed at once; the strings are only read during the call; the callback
- * owns its error; `user_data` is freed by `user_free` after the callback, or before this returns an error; the caller
- * frees `*err`. Threads: any; never waits. Errors: INVALID_ARGUMENT; RESOURCE_EXHAUSTED if the system provides no
- * thread. After an error the callback never runs. Since 0.4.
+ *   owns its error; `user_data` is freed by `user_free` after the callback, or before this returns an error; the caller
+ *   frees `*err`.
+ * Threads: any; never waits.
+ * Errors: INVALID_ARGUMENT; RESOURCE_EXHAUSTED if the system provides no thread. After an error the callback never
+ *   runs. Since 0.4.
  */
 gocore_etcd_status gocore_etcd_config_manager_unset_async(gocore_etcd_config_manager *manager,
                                                           const char *path,
@@ -6002,9 +6594,10 @@ typedef struct gocore_etcd_config_flag {
  * `flags` describe some of the flags. `*help` (which may be NULL) is the help text: one line for each flag, with its
  * description and its default.
  *
- * Ownership: borrows `manager`; the caller frees `*help` with gocore_etcd_string_free, and `*err`. Threads: any; never
- * waits. Errors: INVALID_ARGUMENT, with the name of the flag if its value is missing or has another type than the
- * default. Since 0.3.
+ * Ownership: borrows `manager`; the caller frees `*help` with gocore_etcd_string_free, and `*err`.
+ * Threads: any; never waits.
+ * Errors: INVALID_ARGUMENT, with the name of the flag if its value is missing or has another type than the default.
+ *   Since 0.3.
  */
 gocore_etcd_status gocore_etcd_config_manager_parse_args(gocore_etcd_config_manager *manager,
                                                          int *argc,
@@ -6029,16 +6622,18 @@ gocore_etcd_status gocore_etcd_config_manager_parse_args(gocore_etcd_config_mana
 /* A snapshot of the active configuration. Before the first read, of the defaults. All snapshots of one configuration
  * share it, so only the first takes more time for more values.
  *
- * Ownership: the caller frees the result with gocore_etcd_config_snapshot_free; NULL if `manager` is NULL. Threads:
- * any; never waits. Errors: none; NULL in a forked child. Since 0.3.
+ * Ownership: the caller frees the result with gocore_etcd_config_snapshot_free; NULL if `manager` is NULL.
+ * Threads: any; never waits.
+ * Errors: none; NULL in a forked child. Since 0.3.
  */
 gocore_etcd_config_snapshot *gocore_etcd_config_manager_snapshot(const gocore_etcd_config_manager *manager);
 
 /* Makes a snapshot of a document, such as the one that a validator or a callback has received. `*snapshot` is the
  * snapshot.
  *
- * Ownership: the caller frees `*snapshot` and `*err`. Threads: any; never waits. Errors: INVALID_ARGUMENT if `json` is
- * not a JSON object. Since 0.3.
+ * Ownership: the caller frees `*snapshot` and `*err`.
+ * Threads: any; never waits.
+ * Errors: INVALID_ARGUMENT if `json` is not a JSON object. Since 0.3.
  */
 gocore_etcd_status gocore_etcd_config_snapshot_parse(const char *json,
                                                      gocore_etcd_config_snapshot **snapshot,
@@ -6046,8 +6641,10 @@ gocore_etcd_status gocore_etcd_config_snapshot_parse(const char *json,
 
 /* Reads the integer at `path`. `*value` (which may be NULL) is the integer.
  *
- * Ownership: borrows `snapshot`; the caller frees `*err`. Threads: any; never waits. Errors: INVALID_ARGUMENT;
- * NOT_FOUND if there is no such value, or if it is null; MALFORMED if it has another type or does not fit. Since 0.3.
+ * Ownership: borrows `snapshot`; the caller frees `*err`.
+ * Threads: any; never waits.
+ * Errors: INVALID_ARGUMENT; NOT_FOUND if there is no such value, or if it is null; MALFORMED if it has another type or
+ *   does not fit. Since 0.3.
  */
 gocore_etcd_status gocore_etcd_config_snapshot_get_int(const gocore_etcd_config_snapshot *snapshot,
                                                        const char *path,
@@ -6056,8 +6653,9 @@ gocore_etcd_status gocore_etcd_config_snapshot_get_int(const gocore_etcd_config_
 
 /* Reads the integer at `path`, which must not be negative. `*value` (which may be NULL) is the integer.
  *
- * Ownership: borrows `snapshot`; the caller frees `*err`. Threads: any; never waits. Errors: as for
- * gocore_etcd_config_snapshot_get_int. Since 0.3.
+ * Ownership: borrows `snapshot`; the caller frees `*err`.
+ * Threads: any; never waits.
+ * Errors: as for gocore_etcd_config_snapshot_get_int. Since 0.3.
  */
 gocore_etcd_status gocore_etcd_config_snapshot_get_uint(const gocore_etcd_config_snapshot *snapshot,
                                                         const char *path,
@@ -6066,8 +6664,9 @@ gocore_etcd_status gocore_etcd_config_snapshot_get_uint(const gocore_etcd_config
 
 /* Reads the number at `path`, which may be an integer. `*value` (which may be NULL) is the number.
  *
- * Ownership: borrows `snapshot`; the caller frees `*err`. Threads: any; never waits. Errors: as for
- * gocore_etcd_config_snapshot_get_int. Since 0.3.
+ * Ownership: borrows `snapshot`; the caller frees `*err`.
+ * Threads: any; never waits.
+ * Errors: as for gocore_etcd_config_snapshot_get_int. Since 0.3.
  */
 gocore_etcd_status gocore_etcd_config_snapshot_get_double(const gocore_etcd_config_snapshot *snapshot,
                                                           const char *path,
@@ -6076,8 +6675,9 @@ gocore_etcd_status gocore_etcd_config_snapshot_get_double(const gocore_etcd_conf
 
 /* Reads the boolean at `path`. `*value` (which may be NULL) is the boolean.
  *
- * Ownership: borrows `snapshot`; the caller frees `*err`. Threads: any; never waits. Errors: as for
- * gocore_etcd_config_snapshot_get_int. Since 0.3.
+ * Ownership: borrows `snapshot`; the caller frees `*err`.
+ * Threads: any; never waits.
+ * Errors: as for gocore_etcd_config_snapshot_get_int. Since 0.3.
  */
 gocore_etcd_status gocore_etcd_config_snapshot_get_bool(const gocore_etcd_config_snapshot *snapshot,
                                                         const char *path,
@@ -6087,8 +6687,9 @@ gocore_etcd_status gocore_etcd_config_snapshot_get_bool(const gocore_etcd_config
 /* Reads the duration at `path`, which is written as in Go: "30s", "1h30m", "250ms". `*value` (which may be NULL) is
  * the duration in milliseconds. Fractions are rounded away from zero, so that only a duration of zero is 0.
  *
- * Ownership: borrows `snapshot`; the caller frees `*err`. Threads: any; never waits. Errors: as for
- * gocore_etcd_config_snapshot_get_int. Since 0.3.
+ * Ownership: borrows `snapshot`; the caller frees `*err`.
+ * Threads: any; never waits.
+ * Errors: as for gocore_etcd_config_snapshot_get_int. Since 0.3.
  */
 gocore_etcd_status gocore_etcd_config_snapshot_get_duration_ms(const gocore_etcd_config_snapshot *snapshot,
                                                                const char *path,
@@ -6098,8 +6699,9 @@ gocore_etcd_status gocore_etcd_config_snapshot_get_duration_ms(const gocore_etcd
 /* As gocore_etcd_config_snapshot_get_duration_ms, but `*value` (which may be NULL) is in nanoseconds. More than 292
  * years are MALFORMED.
  *
- * Ownership: borrows `snapshot`; the caller frees `*err`. Threads: any; never waits. Errors: as for
- * gocore_etcd_config_snapshot_get_int. Since 0.4.
+ * Ownership: borrows `snapshot`; the caller frees `*err`.
+ * Threads: any; never waits.
+ * Errors: as for gocore_etcd_config_snapshot_get_int. Since 0.4.
  */
 gocore_etcd_status gocore_etcd_config_snapshot_get_duration_ns(const gocore_etcd_config_snapshot *snapshot,
                                                                const char *path,
@@ -6108,8 +6710,9 @@ gocore_etcd_status gocore_etcd_config_snapshot_get_duration_ns(const gocore_etcd
 
 /* Reads the length of the list at `path`. `*value` (which may be NULL) is the number of its items.
  *
- * Ownership: borrows `snapshot`; the caller frees `*err`. Threads: any; never waits. Errors: as for
- * gocore_etcd_config_snapshot_get_int. Since 0.3.
+ * Ownership: borrows `snapshot`; the caller frees `*err`.
+ * Threads: any; never waits.
+ * Errors: as for gocore_etcd_config_snapshot_get_int. Since 0.3.
  */
 gocore_etcd_status gocore_etcd_config_snapshot_get_len(const gocore_etcd_config_snapshot *snapshot,
                                                        const char *path,
@@ -6118,9 +6721,9 @@ gocore_etcd_status gocore_etcd_config_snapshot_get_len(const gocore_etcd_config_
 
 /* Reads the string at `path`. `*value` is a copy of it.
  *
- * Ownership: borrows `snapshot`; the caller frees `*value` with gocore_etcd_string_free, and `*err`. Threads: any;
- * never waits. Errors: as for gocore_etcd_config_snapshot_get_int; MALFORMED also if the string contains NUL. Since
- * 0.3.
+ * Ownership: borrows `snapshot`; the caller frees `*value` with gocore_etcd_string_free, and `*err`.
+ * Threads: any; never waits.
+ * Errors: as for gocore_etcd_config_snapshot_get_int; MALFORMED also if the string contains NUL. Since 0.3.
  */
 gocore_etcd_status gocore_etcd_config_snapshot_get_string(const gocore_etcd_config_snapshot *snapshot,
                                                           const char *path,
@@ -6129,7 +6732,9 @@ gocore_etcd_status gocore_etcd_config_snapshot_get_string(const gocore_etcd_conf
 
 /* Frees a snapshot. NULL is allowed.
  *
- * Ownership: takes `snapshot`. Threads: any; never waits. Errors: none. Since 0.3.
+ * Ownership: takes `snapshot`.
+ * Threads: any; never waits.
+ * Errors: none. Since 0.3.
  */
 void gocore_etcd_config_snapshot_free(gocore_etcd_config_snapshot *snapshot);
 
@@ -6197,8 +6802,9 @@ typedef struct gocore_etcd_config_custom_source {
 /* Opens a source of your own. `*source` is the source. Calls no callback yet.
  *
  * Ownership: the caller frees `*source` and `*err`; `custom` is only read during the call; `user_data` is freed by
- * `user_free` once the source, its watches and the managers that use it are freed, or before this returns an error.
- * Threads: any; never waits. Errors: INVALID_ARGUMENT; RESOURCE_EXHAUSTED if the system provides no thread. Since 0.3.
+ *   `user_free` once the source, its watches and the managers that use it are freed, or before this returns an error.
+ * Threads: any; never waits.
+ * Errors: INVALID_ARGUMENT; RESOURCE_EXHAUSTED if the system provides no thread. Since 0.3.
  */
 gocore_etcd_status gocore_etcd_config_source_open_custom(const gocore_etcd_config_custom_source *custom,
                                                          void *user_data,
@@ -6209,7 +6815,9 @@ gocore_etcd_status gocore_etcd_config_source_open_custom(const gocore_etcd_confi
 /* Makes the watches of a source of your own load its document now, instead of at the end of their poll interval. For
  * other sources it does nothing. NULL is allowed.
  *
- * Ownership: borrows `source`. Threads: any; never waits. Errors: none; in a forked child it does nothing. Since 0.3.
+ * Ownership: borrows `source`.
+ * Threads: any; never waits.
+ * Errors: none; in a forked child it does nothing. Since 0.3.
  */
 void gocore_etcd_config_source_notify(const gocore_etcd_config_source *source);
 
@@ -6261,9 +6869,10 @@ typedef struct gocore_etcd_election_options {
  * request still has the client's request timeout. `cancel` may be NULL. After a timeout or cancellation, the call
  * leaves the queue in the background.
  *
- * Ownership: the caller frees `*leadership` and `*err`. Threads: any; blocks. Candidates of one process compete like
- * candidates on different machines. Errors: INVALID_ARGUMENT; DEADLINE_EXCEEDED; CANCELLED; LOST if the session
- * expired while waiting, and with it the place in the queue: call again; UNAVAILABLE; CLOSED. Since 0.1.
+ * Ownership: the caller frees `*leadership` and `*err`.
+ * Threads: any; blocks. Candidates of one process compete like candidates on different machines.
+ * Errors: INVALID_ARGUMENT; DEADLINE_EXCEEDED; CANCELLED; LOST if the session expired while waiting, and with it the
+ *   place in the queue: call again; UNAVAILABLE; CLOSED. Since 0.1.
  */
 gocore_etcd_status gocore_etcd_election_campaign(gocore_etcd_client *client,
                                                  const char *key,
@@ -6280,8 +6889,9 @@ gocore_etcd_status gocore_etcd_election_campaign(gocore_etcd_client *client,
  * `*leadership` stay NULL. `key`, `identity` and `options` are those of gocore_etcd_election_campaign. `timeout_ms`: 0
  * is the client's request timeout for each request.
  *
- * Ownership: the caller frees `*leadership` and `*err`. Threads: any; blocks for a few requests, but does not wait for
- * other leaders. Errors: INVALID_ARGUMENT; UNAVAILABLE, DEADLINE_EXCEEDED if etcd is unavailable; CLOSED. Since 0.1.
+ * Ownership: the caller frees `*leadership` and `*err`.
+ * Threads: any; blocks for a few requests, but does not wait for other leaders.
+ * Errors: INVALID_ARGUMENT; UNAVAILABLE, DEADLINE_EXCEEDED if etcd is unavailable; CLOSED. Since 0.1.
  */
 gocore_etcd_status gocore_etcd_election_try_campaign(gocore_etcd_client *client,
                                                      const char *key,
@@ -6296,9 +6906,10 @@ gocore_etcd_status gocore_etcd_election_try_campaign(gocore_etcd_client *client,
  *
  * `timeout_ms`: 0 is the client's request timeout, which is also the maximum. Cost: one request, no proposal.
  *
- * Ownership: the caller frees `*leader` and `*err`. Threads: any; blocks. Errors: INVALID_ARGUMENT; MALFORMED, with
- * the key, if the leader's identity is not UTF-8, because other programs may write any bytes; UNAVAILABLE,
- * DEADLINE_EXCEEDED if etcd is unavailable; PERMISSION_DENIED; CLOSED. Since 0.1.
+ * Ownership: the caller frees `*leader` and `*err`.
+ * Threads: any; blocks.
+ * Errors: INVALID_ARGUMENT; MALFORMED, with the key, if the leader's identity is not UTF-8, because other programs may
+ *   write any bytes; UNAVAILABLE, DEADLINE_EXCEEDED if etcd is unavailable; PERMISSION_DENIED; CLOSED. Since 0.1.
  */
 gocore_etcd_status gocore_etcd_election_leader(gocore_etcd_client *client,
                                                const char *key,
@@ -6316,8 +6927,10 @@ gocore_etcd_status gocore_etcd_election_leader(gocore_etcd_client *client,
 /* What the leader proclaimed last; before that, the identity it campaigned with. `*len` (which may be NULL) is its
  * length.
  *
- * Ownership: a UTF-8 string that lives as long as `leader`. It ends with NUL, and contains further NULs only if
- * another program has written them. NULL and 0 if `leader` is NULL. Threads: any. Errors: none. Since 0.1.
+ * Ownership: a UTF-8 string that lives as long as `leader`. It ends with NUL, and contains further NULs only if another
+ *   program has written them. NULL and 0 if `leader` is NULL.
+ * Threads: any.
+ * Errors: none. Since 0.1.
  */
 const char *gocore_etcd_leader_identity(const gocore_etcd_leader *leader,
                                         size_t *len);
@@ -6325,26 +6938,34 @@ const char *gocore_etcd_leader_identity(const gocore_etcd_leader *leader,
 /* The leader's fencing token. It is higher than that of every earlier leader, until the cluster is restored from a
  * backup.
  *
- * Ownership: borrows `leader`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.1.
+ * Ownership: borrows `leader`; returns 0 if it is NULL.
+ * Threads: any.
+ * Errors: none. Since 0.1.
  */
 int64_t gocore_etcd_leader_token(const gocore_etcd_leader *leader);
 
 /* The revision at which the identity was written. It equals the token until the leader proclaims another identity.
  *
- * Ownership: borrows `leader`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.1.
+ * Ownership: borrows `leader`; returns 0 if it is NULL.
+ * Threads: any.
+ * Errors: none. Since 0.1.
  */
 int64_t gocore_etcd_leader_revision(const gocore_etcd_leader *leader);
 
 /* A second handle of the same leader, for a callback that wants to keep it. The content is shared, not copied. Returns
  * NULL for NULL.
  *
- * Ownership: the caller frees the result with gocore_etcd_leader_free. Threads: any. Errors: none. Since 0.1.
+ * Ownership: the caller frees the result with gocore_etcd_leader_free.
+ * Threads: any.
+ * Errors: none. Since 0.1.
  */
 gocore_etcd_leader *gocore_etcd_leader_clone(const gocore_etcd_leader *leader);
 
 /* Frees a leader. Leaders that a callback borrows must not be freed. NULL is allowed.
  *
- * Ownership: takes `leader`. Threads: any. Errors: none. Since 0.1.
+ * Ownership: takes `leader`.
+ * Threads: any.
+ * Errors: none. Since 0.1.
  */
 void gocore_etcd_leader_free(gocore_etcd_leader *leader);
 
@@ -6359,16 +6980,18 @@ void gocore_etcd_leader_free(gocore_etcd_leader *leader);
  * elections take the key below the prefix, so they would treat this one as another election.
  * gocore_etcd_leadership_leader and gocore_etcd_leadership_observe need no key.
  *
- * Ownership: a string that lives as long as `leadership`; NULL if `leadership` is NULL. Threads: any. Errors: none.
- * Since 0.1.
+ * Ownership: a string that lives as long as `leadership`; NULL if `leadership` is NULL.
+ * Threads: any.
+ * Errors: none. Since 0.1.
  */
 const char *gocore_etcd_leadership_key(const gocore_etcd_leadership *leadership);
 
 /* The identity of this leader: what it proclaimed last; before that, the identity it campaigned with. `*identity` is a
  * copy, because the identity can change.
  *
- * Ownership: the caller frees `*identity` with gocore_etcd_string_free, and `*err`. Threads: any; never waits. Errors:
- * INVALID_ARGUMENT. Since 0.1.
+ * Ownership: the caller frees `*identity` with gocore_etcd_string_free, and `*err`.
+ * Threads: any; never waits.
+ * Errors: INVALID_ARGUMENT. Since 0.1.
  */
 gocore_etcd_status gocore_etcd_leadership_identity(const gocore_etcd_leadership *leadership,
                                                    char **identity,
@@ -6377,30 +7000,35 @@ gocore_etcd_status gocore_etcd_leadership_identity(const gocore_etcd_leadership 
 /* The fencing token. It increases strictly from leader to leader of this key, until the cluster is restored from a
  * backup. Pass it to systems that can refuse a lower one.
  *
- * Ownership: borrows `leadership`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.1.
+ * Ownership: borrows `leadership`; returns 0 if it is NULL.
+ * Threads: any.
+ * Errors: none. Since 0.1.
  */
 int64_t gocore_etcd_leadership_token(const gocore_etcd_leadership *leadership);
 
 /* Whether this leadership is held. This is a wait-free read that compares clocks itself. Once false, it stays false.
  *
- * Ownership: borrows `leadership`; returns false if it is NULL. Threads: any; never waits. Errors: none; false in a
- * forked child. Since 0.1.
+ * Ownership: borrows `leadership`; returns false if it is NULL.
+ * Threads: any; never waits.
+ * Errors: none; false in a forked child. Since 0.1.
  */
 bool gocore_etcd_leadership_is_leader(const gocore_etcd_leadership *leadership);
 
 /* For how many milliseconds the leadership stays held if etcd confirms no further renewal. 0 once it is no longer
  * held. Less than half of the TTL means that renewals are overdue.
  *
- * Ownership: borrows `leadership`; returns 0 if it is NULL. Threads: any; never waits. Errors: none; 0 in a forked
- * child. Since 0.3.
+ * Ownership: borrows `leadership`; returns 0 if it is NULL.
+ * Threads: any; never waits.
+ * Errors: none; 0 in a forked child. Since 0.3.
  */
 int64_t gocore_etcd_leadership_remaining(const gocore_etcd_leadership *leadership);
 
 /* Why the leadership was lost: GOCORE_ETCD_LOSS_EXPIRED, _DELETED or _CLOSED. 0 while it is held, and after
  * gocore_etcd_leadership_resign has released it.
  *
- * Ownership: borrows `leadership`; returns 0 if it is NULL. Threads: any; never waits. Errors: none; 0 in a forked
- * child. Since 0.2.
+ * Ownership: borrows `leadership`; returns 0 if it is NULL.
+ * Threads: any; never waits.
+ * Errors: none; 0 in a forked child. Since 0.2.
  */
 int32_t gocore_etcd_leadership_loss_reason(const gocore_etcd_leadership *leadership);
 
@@ -6410,8 +7038,9 @@ int32_t gocore_etcd_leadership_loss_reason(const gocore_etcd_leadership *leaders
  * after `timeout_ms`. The latter is not an error: `*err` stays NULL. `timeout_ms`: 0 and GOCORE_ETCD_WAIT_FOREVER mean
  * no timeout. `cancel` may be NULL.
  *
- * Ownership: borrows `leadership`, which another thread may free meanwhile; the caller frees `*err`. Threads: any;
- * blocks. Errors: INVALID_ARGUMENT; CANCELLED. Since 0.1.
+ * Ownership: borrows `leadership`, which another thread may free meanwhile; the caller frees `*err`.
+ * Threads: any; blocks.
+ * Errors: INVALID_ARGUMENT; CANCELLED. Since 0.1.
  */
 gocore_etcd_status gocore_etcd_leadership_wait_lost(gocore_etcd_leadership *leadership,
                                                     int64_t timeout_ms,
@@ -6424,10 +7053,11 @@ gocore_etcd_status gocore_etcd_leadership_wait_lost(gocore_etcd_leadership *lead
  * `identity`: as for gocore_etcd_election_campaign. `timeout_ms`: 0 is the client's request timeout, which is also the
  * maximum. Cost: one request, one proposal; one more after a proclamation that failed.
  *
- * Ownership: borrows `leadership`; the caller frees `*err`. Threads: any; blocks. Errors: INVALID_ARGUMENT; LOST if
- * this leadership is no longer held; UNAVAILABLE or DEADLINE_EXCEEDED if etcd is unavailable: if
- * gocore_etcd_error_maybe_applied is true, others may see the new identity now or later, until the next proclamation
- * succeeds; CLOSED. Since 0.1.
+ * Ownership: borrows `leadership`; the caller frees `*err`.
+ * Threads: any; blocks.
+ * Errors: INVALID_ARGUMENT; LOST if this leadership is no longer held; UNAVAILABLE or DEADLINE_EXCEEDED if etcd is
+ *   unavailable: if gocore_etcd_error_maybe_applied is true, others may see the new identity now or later, until the
+ *   next proclamation succeeds; CLOSED. Since 0.1.
  */
 gocore_etcd_status gocore_etcd_leadership_proclaim(gocore_etcd_leadership *leadership,
                                                    const char *identity,
@@ -6439,9 +7069,10 @@ gocore_etcd_status gocore_etcd_leadership_proclaim(gocore_etcd_leadership *leade
  *
  * `timeout_ms`: 0 is the client's request timeout, which is also the maximum.
  *
- * Ownership: borrows `leadership`; the caller frees `*err`. Threads: any; blocks for one request. Errors:
- * INVALID_ARGUMENT; LOST if it had been lost before; UNAVAILABLE or DEADLINE_EXCEEDED if etcd is unavailable: the
- * leadership is then released in the background, and another call waits for that; CLOSED. Since 0.1.
+ * Ownership: borrows `leadership`; the caller frees `*err`.
+ * Threads: any; blocks for one request.
+ * Errors: INVALID_ARGUMENT; LOST if it had been lost before; UNAVAILABLE or DEADLINE_EXCEEDED if etcd is unavailable:
+ *   the leadership is then released in the background, and another call waits for that; CLOSED. Since 0.1.
  */
 gocore_etcd_status gocore_etcd_leadership_resign(gocore_etcd_leadership *leadership,
                                                  int64_t timeout_ms,
@@ -6453,8 +7084,9 @@ gocore_etcd_status gocore_etcd_leadership_resign(gocore_etcd_leadership *leaders
  *
  * `timeout_ms`: 0 is the client's request timeout, which is also the maximum. Cost: one request, no proposal.
  *
- * Ownership: borrows `leadership`; the caller frees `*leader` and `*err`. Threads: any; blocks. Errors: those of
- * gocore_etcd_election_leader. Since 0.1.
+ * Ownership: borrows `leadership`; the caller frees `*leader` and `*err`.
+ * Threads: any; blocks.
+ * Errors: those of gocore_etcd_election_leader. Since 0.1.
  */
 gocore_etcd_status gocore_etcd_leadership_leader(gocore_etcd_leadership *leadership,
                                                  int64_t timeout_ms,
@@ -6466,9 +7098,10 @@ gocore_etcd_status gocore_etcd_leadership_leader(gocore_etcd_leadership *leaders
  *
  * `options` may be NULL. `timeout_ms`: 0 is the client's request timeout.
  *
- * Ownership: borrows `leadership`; the caller frees `*err`. Threads: any; blocks for one request. Errors: LOST if the
- * leadership is not held, according to this client or to etcd: nothing was written then, unless
- * gocore_etcd_error_maybe_applied is true; otherwise those of gocore_etcd_kv_put. Since 0.1.
+ * Ownership: borrows `leadership`; the caller frees `*err`.
+ * Threads: any; blocks for one request.
+ * Errors: LOST if the leadership is not held, according to this client or to etcd: nothing was written then, unless
+ *   gocore_etcd_error_maybe_applied is true; otherwise those of gocore_etcd_kv_put. Since 0.1.
  */
 gocore_etcd_status gocore_etcd_leadership_put(gocore_etcd_leadership *leadership,
                                               const void *key,
@@ -6483,8 +7116,9 @@ gocore_etcd_status gocore_etcd_leadership_put(gocore_etcd_leadership *leadership
 /* Frees a leadership. If it is held, it is released in the background; gocore_etcd_client_close waits for that. NULL
  * is allowed.
  *
- * Ownership: takes `leadership`. Threads: any; never waits. Errors: none; in a forked child it does nothing. Since
- * 0.1.
+ * Ownership: takes `leadership`.
+ * Threads: any; never waits.
+ * Errors: none; in a forked child it does nothing. Since 0.1.
  */
 void gocore_etcd_leadership_free(gocore_etcd_leadership *leadership);
 
@@ -6519,9 +7153,10 @@ typedef void (*gocore_etcd_leader_callback)(void *user_data,
  * The client's handle may be freed while the call is in flight.
  *
  * Ownership: the callback owns its leadership and error; `user_data` is freed by `user_free` after the callback, or
- * before this returns an error; the caller frees `*err`. Threads: any; never waits. Errors: INVALID_ARGUMENT; CLOSED
- * if the client is already closed; RESOURCE_EXHAUSTED if the system provides no thread. After an error the callback
- * never runs. Since 0.1.
+ *   before this returns an error; the caller frees `*err`.
+ * Threads: any; never waits.
+ * Errors: INVALID_ARGUMENT; CLOSED if the client is already closed; RESOURCE_EXHAUSTED if the system provides no
+ *   thread. After an error the callback never runs. Since 0.1.
  */
 gocore_etcd_status gocore_etcd_election_campaign_async(gocore_etcd_client *client,
                                                        const char *key,
@@ -6540,8 +7175,9 @@ gocore_etcd_status gocore_etcd_election_campaign_async(gocore_etcd_client *clien
  * The other parameters are those of gocore_etcd_leadership_resign.
  *
  * Ownership: borrows `leadership`, which the caller must still free and may free at once; the callback owns its error;
- * `user_data` is freed by `user_free` after the callback, or before this returns an error; the caller frees `*err`.
- * Threads: any; never waits. Errors: those of gocore_etcd_lock_unlock_async. Since 0.2.
+ *   `user_data` is freed by `user_free` after the callback, or before this returns an error; the caller frees `*err`.
+ * Threads: any; never waits.
+ * Errors: those of gocore_etcd_lock_unlock_async. Since 0.2.
  */
 gocore_etcd_status gocore_etcd_leadership_resign_async(gocore_etcd_leadership *leadership,
                                                        int64_t timeout_ms,
@@ -6555,8 +7191,9 @@ gocore_etcd_status gocore_etcd_leadership_resign_async(gocore_etcd_leadership *l
  * ends then. `*subscription` is the subscription.
  *
  * Ownership: the caller frees `*subscription` (which ends it) and `*err`; `user_data` is freed by `user_free`.
- * Threads: any; never waits. The subscription does not keep the leadership held. Errors: INVALID_ARGUMENT;
- * RESOURCE_EXHAUSTED if the system provides no thread. After an error the callback never runs. Since 0.1.
+ * Threads: any; never waits. The subscription does not keep the leadership held.
+ * Errors: INVALID_ARGUMENT; RESOURCE_EXHAUSTED if the system provides no thread. After an error the callback never
+ *   runs. Since 0.1.
  */
 gocore_etcd_status gocore_etcd_leadership_on_lost(gocore_etcd_leadership *leadership,
                                                   gocore_etcd_lost_callback callback,
@@ -6579,8 +7216,9 @@ gocore_etcd_status gocore_etcd_leadership_on_lost(gocore_etcd_leadership *leader
  * first watch or observation of a client opens a stream, which the others share.
  *
  * Ownership: the caller frees `*subscription` (which ends it) and `*err`; `user_data` is freed by `user_free`.
- * Threads: any; never waits. Errors: INVALID_ARGUMENT; CLOSED; RESOURCE_EXHAUSTED if the system provides no thread.
- * After an error the callback never runs. Since 0.1.
+ * Threads: any; never waits.
+ * Errors: INVALID_ARGUMENT; CLOSED; RESOURCE_EXHAUSTED if the system provides no thread. After an error the callback
+ *   never runs. Since 0.1.
  */
 gocore_etcd_status gocore_etcd_election_observe(gocore_etcd_client *client,
                                                 const char *key,
@@ -6596,8 +7234,10 @@ gocore_etcd_status gocore_etcd_election_observe(gocore_etcd_client *client,
  * Cost: that of gocore_etcd_election_observe.
  *
  * Ownership: borrows `leadership`, which may be freed; the caller frees `*subscription` (which ends it) and `*err`;
- * `user_data` is freed by `user_free`. Threads: any; never waits. Errors: INVALID_ARGUMENT; CLOSED; RESOURCE_EXHAUSTED
- * if the system provides no thread. After an error the callback never runs. Since 0.1.
+ *   `user_data` is freed by `user_free`.
+ * Threads: any; never waits.
+ * Errors: INVALID_ARGUMENT; CLOSED; RESOURCE_EXHAUSTED if the system provides no thread. After an error the callback
+ *   never runs. Since 0.1.
  */
 gocore_etcd_status gocore_etcd_leadership_observe(gocore_etcd_leadership *leadership,
                                                   gocore_etcd_leader_callback callback,
@@ -6652,9 +7292,10 @@ typedef void (*gocore_etcd_candidacy_callback)(void *user_data,
  * Cost: that of gocore_etcd_election_campaign, plus one read to count the candidates ahead when there are any. It
  * sends nothing while it waits.
  *
- * Ownership: the caller frees `*candidacy` (which ends it) and `*err`; `user_data` is freed by `user_free`. Threads:
- * any; never waits. Errors: INVALID_ARGUMENT; CLOSED; RESOURCE_EXHAUSTED if the system provides no thread. After an
- * error the callback never runs. Since 0.1.
+ * Ownership: the caller frees `*candidacy` (which ends it) and `*err`; `user_data` is freed by `user_free`.
+ * Threads: any; never waits.
+ * Errors: INVALID_ARGUMENT; CLOSED; RESOURCE_EXHAUSTED if the system provides no thread. After an error the callback
+ *   never runs. Since 0.1.
  */
 gocore_etcd_status gocore_etcd_election_candidacy(gocore_etcd_client *client,
                                                   const char *key,
@@ -6669,15 +7310,17 @@ gocore_etcd_status gocore_etcd_election_candidacy(gocore_etcd_client *client,
 /* The full key of the election in etcd, without the candidate's part, for reading and watching keys. The functions for
  * elections take the key below the prefix.
  *
- * Ownership: a string that lives as long as `candidacy`; NULL if `candidacy` is NULL. Threads: any. Errors: none.
- * Since 0.1.
+ * Ownership: a string that lives as long as `candidacy`; NULL if `candidacy` is NULL.
+ * Threads: any.
+ * Errors: none. Since 0.1.
  */
 const char *gocore_etcd_candidacy_key(const gocore_etcd_candidacy *candidacy);
 
 /* The current state: one of GOCORE_ETCD_CANDIDACY_…. LEADING is as exact as gocore_etcd_leadership_is_leader.
  *
- * Ownership: borrows `candidacy`; returns 0 if it is NULL. Threads: any; never waits. Errors: none; 0 in a forked
- * child. Since 0.1.
+ * Ownership: borrows `candidacy`; returns 0 if it is NULL.
+ * Threads: any; never waits.
+ * Errors: none; 0 in a forked child. Since 0.1.
  */
 int32_t gocore_etcd_candidacy_state(const gocore_etcd_candidacy *candidacy);
 
@@ -6686,22 +7329,25 @@ int32_t gocore_etcd_candidacy_state(const gocore_etcd_candidacy *candidacy);
  * of nested elections (`jobs/1` for `jobs`), and after that the number drops by one whenever the direct predecessor
  * leaves.
  *
- * Ownership: borrows `candidacy`; returns 0 if it is NULL. Threads: any; never waits. Errors: none; 0 in a forked
- * child. Since 0.1.
+ * Ownership: borrows `candidacy`; returns 0 if it is NULL.
+ * Threads: any; never waits.
+ * Errors: none; 0 in a forked child. Since 0.1.
  */
 uint64_t gocore_etcd_candidacy_place(const gocore_etcd_candidacy *candidacy);
 
 /* The fencing token while it leads, as gocore_etcd_leadership_token returns it. Otherwise 0.
  *
- * Ownership: borrows `candidacy`; returns 0 if it is NULL. Threads: any; never waits. Errors: none; 0 in a forked
- * child. Since 0.1.
+ * Ownership: borrows `candidacy`; returns 0 if it is NULL.
+ * Threads: any; never waits.
+ * Errors: none; 0 in a forked child. Since 0.1.
  */
 int64_t gocore_etcd_candidacy_token(const gocore_etcd_candidacy *candidacy);
 
 /* Whether it leads now. This read compares clocks itself, see gocore_etcd_leadership_is_leader.
  *
- * Ownership: borrows `candidacy`; returns false if it is NULL. Threads: any; never waits. Errors: none; false in a
- * forked child. Since 0.1.
+ * Ownership: borrows `candidacy`; returns false if it is NULL.
+ * Threads: any; never waits.
+ * Errors: none; false in a forked child. Since 0.1.
  */
 bool gocore_etcd_candidacy_is_leader(const gocore_etcd_candidacy *candidacy);
 
@@ -6709,8 +7355,9 @@ bool gocore_etcd_candidacy_is_leader(const gocore_etcd_candidacy *candidacy);
  * changes nothing, because the candidacy holds the leadership too. If the candidacy is freed first, the leadership
  * continues until this handle is freed.
  *
- * Ownership: the caller frees the result with gocore_etcd_leadership_free; NULL if `candidacy` is NULL. Threads: any;
- * never waits. Errors: none; NULL in a forked child. Since 0.1.
+ * Ownership: the caller frees the result with gocore_etcd_leadership_free; NULL if `candidacy` is NULL.
+ * Threads: any; never waits.
+ * Errors: none; NULL in a forked child. Since 0.1.
  */
 gocore_etcd_leadership *gocore_etcd_candidacy_leadership(const gocore_etcd_candidacy *candidacy);
 
@@ -6719,9 +7366,10 @@ gocore_etcd_leadership *gocore_etcd_candidacy_leadership(const gocore_etcd_candi
  *
  * `timeout_ms`: 0 is the client's request timeout, which is also the maximum.
  *
- * Ownership: borrows `candidacy`; the caller frees `*err`. Threads: any; blocks for one request if it led. Errors:
- * INVALID_ARGUMENT; UNAVAILABLE or DEADLINE_EXCEEDED if etcd is unavailable: the leadership is then released in the
- * background, and another call waits for that; CLOSED. Since 0.1.
+ * Ownership: borrows `candidacy`; the caller frees `*err`.
+ * Threads: any; blocks for one request if it led.
+ * Errors: INVALID_ARGUMENT; UNAVAILABLE or DEADLINE_EXCEEDED if etcd is unavailable: the leadership is then released in
+ *   the background, and another call waits for that; CLOSED. Since 0.1.
  */
 gocore_etcd_status gocore_etcd_candidacy_resign(gocore_etcd_candidacy *candidacy,
                                                 int64_t timeout_ms,
@@ -6733,8 +7381,9 @@ gocore_etcd_status gocore_etcd_candidacy_resign(gocore_etcd_candidacy *candidacy
  * The other parameters are those of gocore_etcd_candidacy_resign.
  *
  * Ownership: borrows `candidacy`, which the caller must still free and may free at once; the callback owns its error;
- * `user_data` is freed by `user_free` after the callback, or before this returns an error; the caller frees `*err`.
- * Threads: any; never waits. Errors: those of gocore_etcd_lock_unlock_async. Since 0.2.
+ *   `user_data` is freed by `user_free` after the callback, or before this returns an error; the caller frees `*err`.
+ * Threads: any; never waits.
+ * Errors: those of gocore_etcd_lock_unlock_async. Since 0.2.
  */
 gocore_etcd_status gocore_etcd_candidacy_resign_async(gocore_etcd_candidacy *candidacy,
                                                       int64_t timeout_ms,
@@ -6748,10 +7397,11 @@ gocore_etcd_status gocore_etcd_candidacy_resign_async(gocore_etcd_candidacy *can
  *
  * `timeout_ms`: 0 and GOCORE_ETCD_WAIT_FOREVER mean no timeout.
  *
- * Ownership: borrows `candidacy`; the caller frees `*err`. Threads: any, but not inside a callback or a `user_free`
- * (the work of gocore_etcd_election_run is not a callback); blocks. Errors: INVALID_ARGUMENT; WRONG_CONTEXT inside a
- * callback or a `user_free`, and nothing is done then; DEADLINE_EXCEEDED if a callback still runs, but no further one
- * begins. Since 0.1.
+ * Ownership: borrows `candidacy`; the caller frees `*err`.
+ * Threads: any, but not inside a callback or a `user_free` (the work of gocore_etcd_election_run is not a callback);
+ *   blocks.
+ * Errors: INVALID_ARGUMENT; WRONG_CONTEXT inside a callback or a `user_free`, and nothing is done then;
+ *   DEADLINE_EXCEEDED if a callback still runs, but no further one begins. Since 0.1.
  */
 gocore_etcd_status gocore_etcd_candidacy_cancel_wait(gocore_etcd_candidacy *candidacy,
                                                      int64_t timeout_ms,
@@ -6761,8 +7411,9 @@ gocore_etcd_status gocore_etcd_candidacy_cancel_wait(gocore_etcd_candidacy *cand
  * leadership from gocore_etcd_candidacy_leadership lives until its handle is freed too. gocore_etcd_client_close waits
  * until everything has been released. NULL is allowed.
  *
- * Ownership: takes `candidacy`; `user_free` runs once no callback runs. Threads: any, also inside its own callback;
- * never waits. Errors: none; in a forked child it does nothing. Since 0.1.
+ * Ownership: takes `candidacy`; `user_free` runs once no callback runs.
+ * Threads: any, also inside its own callback; never waits.
+ * Errors: none; in a forked child it does nothing. Since 0.1.
  */
 void gocore_etcd_candidacy_free(gocore_etcd_candidacy *candidacy);
 
@@ -6818,8 +7469,10 @@ typedef void (*gocore_etcd_run_stop_callback)(void *user_data, int64_t token);
  * Cost: that of gocore_etcd_election_candidacy for each leadership, and one thread.
  *
  * Ownership: the caller frees `*subscription` (which ends the run) and `*err`; `user_data` is freed by `user_free`
- * after `start` and `stop` have returned for the last time. Threads: any; never waits. Errors: INVALID_ARGUMENT;
- * CLOSED; RESOURCE_EXHAUSTED if the system provides no thread. After an error no callback ever runs. Since 0.1.
+ *   after `start` and `stop` have returned for the last time.
+ * Threads: any; never waits.
+ * Errors: INVALID_ARGUMENT; CLOSED; RESOURCE_EXHAUSTED if the system provides no thread. After an error no callback
+ *   ever runs. Since 0.1.
  */
 gocore_etcd_status gocore_etcd_election_run(gocore_etcd_client *client,
                                             const char *key,

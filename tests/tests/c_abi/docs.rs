@@ -91,3 +91,13 @@ fn each_function_says_with_which_status_it_fails_and_since_when_it_is_there() {
         assert_eq!(numbers, Some(2), "{}: since {since:?}", function.name);
     }
 }
+
+#[test]
+fn ownership_threads_and_errors_each_begin_a_line() {
+    for line in header().lines() {
+        let text = line.trim_start_matches([' ', '/', '*']);
+        for label in ["Ownership:", "Threads:", "Errors:"] {
+            assert!(text.rfind(label).is_none_or(|at| at == 0), "{line}");
+        }
+    }
+}

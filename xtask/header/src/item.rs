@@ -1,5 +1,7 @@
 //! An item of cbindgen's output: a constant, a type or a function, with its comment.
 
+use crate::labels;
+
 /// The maximum line width of the header.
 pub(crate) const WIDTH: usize = 120;
 
@@ -132,6 +134,7 @@ fn convert_inner_comments(code: &str) -> String {
 
 /// Formats a string as a block comment.
 pub(crate) fn comment(text: &str) -> String {
+    let text = labels::on_own_lines(text, WIDTH - " * ".len());
     let mut lines =
         text.trim_end().lines().map(|line| format!(" * {}", line.replace("*/", "* /")).trim_end().to_owned());
     let first = lines.next().unwrap_or_default().replacen(" *", "/*", 1);

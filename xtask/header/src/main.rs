@@ -5,6 +5,7 @@
 
 mod cdef;
 mod item;
+mod labels;
 mod symbols;
 
 use std::fs;
