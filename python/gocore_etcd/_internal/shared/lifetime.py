@@ -70,8 +70,11 @@ def start_threads(op: str) -> None:
             lazy_imports.import_all()
             if name := program.name():
                 _native.set_program_name(name)
-            # Set only after the thread has started. If that fails, the next call must try again.
-            state.thread = threads.start(partial(dispatch.run, dispatcher), "gocore-etcd-dispatch")
+            # Set only after the thread has started. If that fails, the next call must try again. Calls in a debugger's
+            # console need this thread.
+            state.thread = threads.start(
+                partial(dispatch.run, dispatcher), "gocore-etcd-dispatch", runs_at_breakpoints=True
+            )
             children.at_multiprocessing_child_exit(shut_down)
         if state.log is None:
             state.log = _log.Reader()

@@ -43,7 +43,12 @@ MAX_PAUSE: Final = 0.05
 
 def uses_greenlets() -> bool:
     """Whether Python's threads are greenlets now."""
-    return not isinstance(_thread.start_new_thread, BuiltinFunctionType)
+    if isinstance(_thread.start_new_thread, BuiltinFunctionType):
+        return False
+    # Debuggers and profilers wrap that function too. A module that is being imported may not have its functions yet.
+    gevent = getattr(sys.modules.get("gevent.monkey"), "is_module_patched", None)
+    eventlet = getattr(sys.modules.get("eventlet.patcher"), "is_monkey_patched", None)
+    return bool((gevent and gevent("_thread")) or (eventlet and eventlet("thread")))
 
 
 def _original(name: str) -> Any:
@@ -118,9 +123,15 @@ class SystemThread:
 Thread: TypeAlias = threading.Thread | SystemThread
 
 
-def start(target: Callable[[], object], name: str) -> Thread:
-    """Start a daemon thread with an empty context. Raises RuntimeError if the system provides none."""
+def start(target: Callable[[], object], name: str, *, runs_at_breakpoints: bool = False) -> Thread:
+    """Start a daemon thread with an empty context. Raises RuntimeError if the system provides none.
+
+    A debugger does not pause a thread that ``runs_at_breakpoints``, and ignores the breakpoints that it reaches.
+    """
     thread = SystemThread(target) if uses_greenlets() else threading.Thread(target=target, name=name, daemon=True)
+    if runs_at_breakpoints:
+        # These are read by pydevd, on which debugpy and PyCharm's debugger are built.
+        vars(thread).update(pydev_do_not_trace=True, is_pydev_daemon_thread=True)
     # A thread of free-threaded Python inherits the context. It would keep the caller's values alive, and show them to
     # the handlers of all other callers.
     Context().run(thread.start)
