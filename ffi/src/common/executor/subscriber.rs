@@ -211,6 +211,10 @@ impl Subscriber {
         drop(handler);
         happens_before(self);
         drop(freeing);
+        if let CallbackExecutor::Dedicated(thread) = &self.executor {
+            // The handle may live much longer, and closing the client waits for the library's threads.
+            thread.end();
+        }
         self.lock().is_finished = true;
         *self.ended.0.lock().unwrap_or_else(PoisonError::into_inner) = true;
         self.ended.1.notify_all();

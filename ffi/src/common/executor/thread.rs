@@ -8,20 +8,20 @@ use gocore_etcd_core::{ErrorKind, Result};
 
 use super::{CallbackContext, Job, run};
 
-/// Runs jobs in order, until the last clone is dropped.
+/// Runs jobs in order, until it is ended or the last clone is dropped.
 #[derive(Clone)]
-pub(crate) struct DedicatedThread(Sender<Job>);
+pub(crate) struct DedicatedThread(Sender<Option<Job>>);
 
 impl DedicatedThread {
     /// # Errors
     /// ResourceExhausted if the system provides no thread.
     pub(crate) fn start(op: &'static str, name: &str) -> Result<Self> {
-        let (jobs, receiver) = mpsc::channel::<Job>();
+        let (jobs, receiver) = mpsc::channel::<Option<Job>>();
         let created_in = ForkGeneration::current();
         let work = move || {
             // If a job forked, this is the child, where everything here belongs to the parent.
             while created_in.is_current()
-                && let Ok(job) = receiver.recv()
+                && let Ok(Some(job)) = receiver.recv()
             {
                 run(CallbackContext::Work, job);
             }
@@ -32,7 +32,12 @@ impl DedicatedThread {
     }
 
     pub(super) fn push(&self, job: Job) {
-        // The thread runs until the last clone is dropped, so it receives the job.
-        drop(self.0.send(job));
+        // Fails only after the subscription has ended, when its jobs have nothing to do.
+        drop(self.0.send(Some(job)));
+    }
+
+    /// Lets the thread exit after the jobs that are queued.
+    pub(super) fn end(&self) {
+        drop(self.0.send(None));
     }
 }

@@ -37,6 +37,17 @@ static void on_put(void *user_data, gocore_etcd_status status, int64_t revision,
     gocore_etcd_error_free(error);
 }
 
+static int32_t work(void *user_data, gocore_etcd_leadership *leadership)
+{
+    (void)user_data, (void)leadership;
+    return GOCORE_ETCD_RUN_DONE;
+}
+
+static void stop(void *user_data, int64_t token)
+{
+    (void)user_data, (void)token;
+}
+
 static gocore_etcd_client *connect_with_callback_mode(char **argv, int32_t callbacks)
 {
     gocore_etcd_client_config config = GOCORE_ETCD_CLIENT_CONFIG_INIT;
@@ -57,8 +68,10 @@ static gocore_etcd_client *connect_with_callback_mode(char **argv, int32_t callb
 static void test_close_ends_threads(char **argv, int32_t callbacks)
 {
     gocore_etcd_client *client = connect_with_callback_mode(argv, callbacks), *other = connect_to(argv);
-    gocore_etcd_subscription *watch;
+    gocore_etcd_subscription *watch, *run;
 
+    /* A run has a thread of its own, which must not last as long as its subscription. */
+    EXPECT(OK, gocore_etcd_election_run(client, "ends", "me", NULL, work, stop, NULL, NULL, &run, &err));
     EXPECT(OK, gocore_etcd_kv_watch(client, "/ends", 5, NULL, on_update, NULL, NULL, &watch, &err));
     EXPECT(OK, gocore_etcd_kv_put_async(client, "/ends", 5, "", 0, NULL, 0, on_put, NULL, NULL, &err));
     EXPECT(OK, gocore_etcd_kv_put(client, "/ends", 5, "", 0, NULL, 0, NULL, &err));
@@ -72,6 +85,7 @@ static void test_close_ends_threads(char **argv, int32_t callbacks)
     EXPECT(OK, gocore_etcd_client_close(client, 0, &err));
     CHECK(only_main_thread_left());
     gocore_etcd_subscription_free(watch);
+    gocore_etcd_subscription_free(run);
     gocore_etcd_client_free(client);
     gocore_etcd_client_free(other);
 }
