@@ -3861,7 +3861,8 @@ gocore_etcd_lock *gocore_etcd_run_lock(const gocore_etcd_run *run);
  * counts. The handle must still be freed.
  *
  * `failure` may be NULL: the run has succeeded. Otherwise it has failed, and the first 200 characters are stored as
- * the reason. `timeout_ms`: 0 is the client's request timeout for each request.
+ * the reason. `timeout_ms`: 0 is the client's request timeout for each request. A longer one, or
+ * GOCORE_ETCD_WAIT_FOREVER, outlasts an outage, until the lock is lost.
  *
  * If etcd does not answer in time, the result is written in the background for as long as the lock is held, also after
  * the run was freed. Another call waits for that. Closing the client leaves it the time that closing may take.

@@ -250,7 +250,14 @@ impl Client {
             return Ok(());
         }
         let error = Error::new(ErrorKind::DeadlineExceeded, "client.close").with_retryable(false);
-        Err(error.with_detail("etcd was unavailable: keys that could not be deleted expire with their TTL"))
+        let error = error.with_detail("etcd was unavailable: keys that could not be deleted expire with their TTL");
+        Err(self.0.transport.with_known_cause(error))
+    }
+
+    /// Why etcd is unavailable, if the client knows. For the messages of the program gocore-etcd.
+    #[doc(hidden)]
+    pub fn known_cause(&self) -> Option<String> {
+        self.0.transport.known_cause_beyond("")
     }
 
     /// Prepares for closing within `limit`: half of the time is for running work, except that of the caller.

@@ -4,15 +4,14 @@ use std::fmt;
 use std::sync::Arc;
 use std::time::Duration;
 
-use tokio::sync::{OnceCell, watch};
+use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 
-use crate::base::error::{Error, ErrorKind, Result};
+use crate::base::error::{Error, Result};
 use crate::base::loss_reason::LossReason;
 use crate::base::monitoring::{StatusEntryKind, StatusGuard};
-use crate::base::time::Deadline;
 use crate::client::Client;
-use crate::protocol::lease_client::{self, LeaseEnd, LeasePurpose, Ttl};
+use crate::protocol::lease_client::{self, LeaseEnd, LeasePurpose, Revocation, Ttl};
 
 mod by_id;
 
@@ -60,7 +59,7 @@ impl Client {
             lease,
             release_requested,
             end_confirmed,
-            release_result: OnceCell::new(),
+            revocation: Arc::default(),
             _status_guard: status_guard,
             client: self.clone(),
         };
@@ -77,7 +76,7 @@ pub struct Lease {
     release_requested: CancellationToken,
     /// Whether etcd confirmed the end of the lease. None while the lease is alive or being revoked.
     end_confirmed: watch::Sender<Option<bool>>,
-    release_result: OnceCell<Result<()>>,
+    revocation: Arc<Revocation>,
     /// Lists the lease in the client's status until this is dropped.
     _status_guard: StatusGuard,
     /// Keeps the client alive.
@@ -90,7 +89,7 @@ impl Lease {
         let lease = self.lease.clone();
         let (release_requested, end_confirmed) = (self.release_requested.clone(), self.end_confirmed.clone());
         let (leases, tasks) = (self.client.lease_client().clone(), self.client.tasks().clone());
-        let monitor = self.client.monitor().clone();
+        let (monitor, revocation) = (self.client.monitor().clone(), self.revocation.clone());
         async move {
             let why = tokio::select! {
                 biased;
@@ -102,7 +101,7 @@ impl Lease {
                     LeaseEnd::Expired
                 }
             };
-            let confirmed = tasks.run_cleanup(leases.end(&lease, why)).await.is_some();
+            let confirmed = tasks.run_cleanup(leases.end_for_caller(&lease, why, &revocation)).await.is_some();
             end_confirmed.send_replace(Some(confirmed));
         }
     }
@@ -142,25 +141,17 @@ impl Lease {
     /// Cost: 1 request, 1 raft proposal.
     ///
     /// # Errors
-    /// DeadlineExceeded after the client's request timeout if etcd cannot be reached. The lease then expires after its
-    /// TTL.
+    /// DeadlineExceeded after the client's request timeout if etcd cannot be reached, or refuses to revoke the lease.
+    /// The lease then expires after its TTL.
     ///
     /// # Cancel safety
     /// Once the future was polled, the release continues in the background. Another call waits for it.
     pub async fn release(&self) -> Result<()> {
         self.release_requested.cancel();
-        let released = async {
-            let deadline = Deadline::after(self.client.kv_client().request_timeout());
-            let mut end_confirmed = self.end_confirmed.subscribe();
-            match deadline.run_within(end_confirmed.wait_for(Option::is_some)).await {
-                Ok(Ok(confirmed)) if *confirmed == Some(true) => Ok(()),
-                _ => {
-                    let error = Error::new(ErrorKind::DeadlineExceeded, "lease.release").with_retryable(false);
-                    Err(error.with_detail("etcd is unavailable: the lease expires after its TTL"))
-                }
-            }
-        };
-        self.release_result.get_or_init(|| released).await.clone()
+        let mut end_confirmed = self.end_confirmed.subscribe();
+        let confirmed = async { end_confirmed.wait_for(Option::is_some).await.is_ok_and(|end| *end == Some(true)) };
+        let expiry = || "the lease expires after its TTL".to_owned();
+        self.revocation.wait(self.client.kv_client(), "lease.release", confirmed, expiry).await
     }
 }
 

@@ -80,7 +80,8 @@ pub extern "C" fn gocore_etcd_client_connect(
         let runtime = Runtime::shared(op)?;
         let client = wait(&runtime, op, Timeout::Never, CancelToken::new(), runtime.clone().connect(config))?;
         let prefix = CString::new(client.prefix()).unwrap_or_default();
-        let shared = ClientShared::new(client, Background::new(runtime, executor), close_timeout);
+        let background = Background::new(runtime.for_client(&client), executor);
+        let shared = ClientShared::new(client, background, close_timeout);
         out.give(gocore_etcd_client { shared: ForkGuarded::new(Arc::new(shared)), prefix });
         Ok(OK)
     })

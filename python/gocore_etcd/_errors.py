@@ -5,7 +5,7 @@ from __future__ import annotations
 import enum
 from typing import Any, ClassVar
 
-from ._internal.shared.running_work import note_stop_seen
+from ._internal.shared.running_work import note_closed_error, note_stop_seen
 
 
 class ErrorKind(enum.IntEnum):
@@ -198,8 +198,18 @@ class ReadOnlyError(EtcdError):
 BY_KIND: dict[int, type[EtcdError]] = {error.kind: error for error in EtcdError.__subclasses__()}
 
 
-def from_native(kind: int, message: str, op: str, key: str | None, retryable: bool, maybe_applied: bool) -> EtcdError:  # noqa: PLR0917
-    """Create the exception for an error of the Rust core."""
+def from_native(  # noqa: PLR0917
+    kind: int,
+    message: str,
+    op: str,
+    key: str | None,
+    retryable: bool,
+    maybe_applied: bool,
+    client_id: int | None = None,
+) -> EtcdError:
+    """Create the exception for an error of the Rust core. ``client_id`` is that of the client that was closed."""
+    if kind == ErrorKind.CLOSED:
+        note_closed_error(client_id)
     error = BY_KIND.get(kind, InternalError)
     return error(message, op=op, key=key, retryable=retryable, maybe_applied=maybe_applied)
 

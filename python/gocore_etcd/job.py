@@ -28,14 +28,19 @@ class Run(calls.RunBase, LockLike):
 
     If the block ends while :meth:`Client.close` waits for it, its result is recorded. But it stays interrupted if the
     work has seen that it must stop: through this object, or because its thread or one of its tasks got a ClosedError or
-    LostError, or found that another lock is no longer held.
+    LostError, or found that another lock is no longer held. It also stays interrupted if a thread without a job of its
+    own, other than the main thread, gets a ClosedError of this client: that may be a thread of the job's pool.
     """
 
     def finish(self, *, timeout: Timeout = DEFAULT) -> None:
         """Record that the run has succeeded, and release the lock. The first result of a run is the one that counts.
 
+        Args:
+            timeout: how long to wait for etcd, in seconds. A longer one than the default, or None, outlasts an outage
+                until the lock is lost.
+
         Raises:
-            LostError: the lock had been lost before.
+            LostError: the lock was lost before the result was recorded.
             UnavailableError: etcd is unavailable. After this or a timeout, the result is written in the background for
                 as long as the lock is held, or until the client has closed. Another call waits for that.
 

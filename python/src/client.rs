@@ -63,6 +63,12 @@ impl Client {
         self.0.get_ignoring_fork().client.prefix()
     }
 
+    /// The number by which a Closed error names this client.
+    #[getter]
+    fn id(&self) -> usize {
+        bridge::client_id(&self.0.get_ignoring_fork().client)
+    }
+
     /// The state of the client: dicts, lists and plain values.
     fn status<'py>(&self, py: Python<'py>) -> PyResult<Bound<'py, PyDict>> {
         catch_errors(py, "client.status", || {
@@ -198,7 +204,8 @@ pub(crate) fn client_connect(py: Python<'_>, settings: Settings) -> PyResult<Ope
         let connecting = runtime.clone().connect(settings.into());
         let client_runtime = runtime.clone();
         Ok(Operation::prepare(&runtime, Call::read(op, USE_DEFAULT_TIMEOUT), connecting, |py, client| {
-            let connection = Connection { client, runtime: client_runtime, is_closing: AtomicBool::new(false) };
+            let runtime = client_runtime.for_client(&client);
+            let connection = Connection { client, runtime, is_closing: AtomicBool::new(false) };
             Client(ForkGuarded::new(Arc::new(connection))).into_py_any(py)
         }))
     })

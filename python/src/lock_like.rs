@@ -91,10 +91,11 @@ macro_rules! lock_like_methods {
             ) -> PyResult<Operation> {
                 let call = crate::shared::call::Call::write(concat!($op, ".put"), timeout_ns);
                 let (key, value) = (key.to_vec(), value.to_vec());
-                let options = gocore_etcd_core::PutOptions { lease, ..gocore_etcd_core::PutOptions::default() };
                 crate::shared::call::catch_errors(py, call.op, || {
+                    let (timeout, left) = call.timeout.split_if_longer(&self.0.connection(call.op)?.client);
+                    let options = gocore_etcd_core::PutOptions { lease, timeout };
                     self.0.start_operation(
-                        call,
+                        crate::shared::call::Call { timeout: left, ..call },
                         |held| async move { held.put_with(key, value, options).await },
                         |py, revision| revision.into_py_any(py),
                     )

@@ -137,6 +137,9 @@ struct Repr {
     retryable: bool,
     maybe_applied: bool,
     compact_revision: Option<i64>,
+    /// For Closed: the id of the client whose closing is the reason. 0 if that is unknown.
+    #[cfg(feature = "bridge")]
+    closed_client: usize,
     source: Option<Arc<dyn StdError + Send + Sync>>,
 }
 
@@ -146,7 +149,18 @@ impl Error {
     pub fn new(kind: ErrorKind, op: &'static str) -> Self {
         let retryable = matches!(kind, ErrorKind::Unavailable | ErrorKind::DeadlineExceeded);
         let (key, detail, compact_revision, source) = (None, None, None, None);
-        Self(Box::new(Repr { kind, op, key, detail, retryable, maybe_applied: false, compact_revision, source }))
+        Self(Box::new(Repr {
+            kind,
+            op,
+            key,
+            detail,
+            retryable,
+            maybe_applied: false,
+            compact_revision,
+            #[cfg(feature = "bridge")]
+            closed_client: 0,
+            source,
+        }))
     }
 
     /// An `InvalidArgument` error. `argument` is the argument's name as the caller knows it.
@@ -156,6 +170,17 @@ impl Error {
 
     pub(crate) fn closed(op: &'static str) -> Self {
         Self::new(ErrorKind::Closed, op).with_detail("the client was closed")
+    }
+
+    #[cfg(feature = "bridge")]
+    pub(crate) fn with_closed_client(mut self, id: usize) -> Self {
+        self.0.closed_client = id;
+        self
+    }
+
+    #[cfg(feature = "bridge")]
+    pub(crate) fn closed_client(&self) -> Option<usize> {
+        Some(self.0.closed_client).filter(|id| *id != 0)
     }
 
     /// Sets the key, path or other name that the error is about.
@@ -237,6 +262,11 @@ impl Error {
     #[cfg(feature = "bridge")]
     pub(crate) fn detail(&self) -> Option<&str> {
         self.0.detail.as_deref()
+    }
+
+    /// The message of the cause, if there is one.
+    pub(crate) fn source_message(&self) -> Option<String> {
+        self.0.source.as_ref().map(ToString::to_string)
     }
 
     /// Whether the same call can succeed later without a change.

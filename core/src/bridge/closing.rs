@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use crate::base::error::Error;
 use crate::client::Client;
 use crate::coordination::lock_session::{Runner, WorkGuard};
 use crate::election::Leadership;
@@ -34,6 +35,16 @@ pub fn begin_work_on_this_thread(leadership: &Leadership) -> Option<WorkGuard> {
 /// this thread, and for other work only for its share of `limit`.
 pub fn prepare_close(client: &Client, limit: Duration) {
     client.limit_wait_for_work(limit);
+}
+
+/// A number that tells this client from the others that exist.
+pub fn client_id(client: &Client) -> usize {
+    client.tasks().client_id()
+}
+
+/// The [`client_id`] of the client whose closing has caused this error, if that is known.
+pub fn closed_client_id(error: &Error) -> Option<usize> {
+    error.closed_client()
 }
 
 /// Waits until the leader's work has ended, or closing no longer waits for it.

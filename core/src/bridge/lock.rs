@@ -3,6 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use super::op::Timeout;
 use crate::base::error::Result;
 use crate::client::Client;
 use crate::coordination::lock_queue::Contender;
@@ -56,6 +57,17 @@ pub fn checked_jobs(client: &Client) -> Result<impl Future<Output = Result<Vec<J
     client.check_open("job.list")?;
     let client = client.clone();
     Ok(async move { client.jobs().await })
+}
+
+/// [`Run::finish`], or with a `failure` [`Run::fail`]. Unless `timeout` is the default, it waits for that long, also
+/// beyond the client's request timeout. The timeout starts now.
+pub fn end_run(
+    run: Arc<Run>,
+    failure: Option<String>,
+    timeout: Timeout,
+) -> impl Future<Output = Result<()>> + Send + 'static {
+    let deadline = (timeout != Timeout::Default).then(|| timeout.deadline());
+    async move { run.end(failure.as_deref(), deadline).await }
 }
 
 /// Returns the lock that a run of a job holds, so that it can have a separate handle.

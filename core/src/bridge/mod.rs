@@ -44,14 +44,14 @@ pub use argument_checks::{
     checked_txn, checked_update, start_set_paused,
 };
 pub use argument_checks::{checked_publication_update, checked_publish, start_publication_pause};
-pub use closing::{WorkOwner, begin_work_on_this_thread, prepare_close, work_ended};
+pub use closing::{WorkOwner, begin_work_on_this_thread, client_id, closed_client_id, prepare_close, work_ended};
 pub use event_stream::{EventBatch, EventStream, stream_until_end};
 pub use failure::{
     error_reason, invalid, mark_maybe_applied, new_error, unparsable_argument, with_key_if_missing, with_op_name,
 };
 pub use fork::{ForkGeneration, ForkGuarded};
 pub use health_check::{CheckRequest, health_check};
-pub use lock::{checked_contenders, checked_jobs, checked_lock, checked_once, lock_of_run, unix_millis};
+pub use lock::{checked_contenders, checked_jobs, checked_lock, checked_once, end_run, lock_of_run, unix_millis};
 pub use log::{Log, LogLevel, LogRecord};
 pub use op::{CancelToken, Operation, Timeout};
 pub use panic_guard::{catch_panic, panic_for_a_test};

@@ -13,6 +13,7 @@ use super::runtime::{Runtime, Work};
 use crate::base::error::{Error, ErrorKind, Result};
 use crate::base::sync::locked;
 use crate::base::time::Deadline;
+use crate::client::Client;
 
 /// The timeout of an operation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -30,6 +31,21 @@ impl Timeout {
         match self {
             Timeout::After(duration) => Deadline::after(duration),
             Timeout::Default | Timeout::Never => Deadline::NEVER,
+        }
+    }
+
+    /// Lets `work` read this timeout, as it can in an [`Operation`]. For work that is polled before that starts.
+    pub fn scope<F: Future>(self, work: F) -> impl Future<Output = F::Output> {
+        self.deadline().scope(work)
+    }
+
+    /// For a call with one request: the timeout of the request, and that of the operation. The request only gets one
+    /// that is longer than the request timeout of `client`. A shorter one would end as Unavailable in an outage, and not
+    /// as DeadlineExceeded.
+    pub fn split_if_longer(self, client: &Client) -> (Option<Duration>, Timeout) {
+        match self.for_request() {
+            Some(timeout) if timeout > client.kv_client().request_timeout() => (Some(timeout), Timeout::Never),
+            _ => (None, self),
         }
     }
 
@@ -80,7 +96,8 @@ pub struct Operation(CancelToken);
 impl Operation {
     /// Starts `work` on `runtime`. `complete` is called exactly once, on the thread that runs the runtime, so it must
     /// not block. It receives the result, or Cancelled if the operation was cancelled first, DeadlineExceeded at the
-    /// timeout, Internal if `work` panicked, Closed if the runtime ended.
+    /// timeout, Internal if `work` panicked, Closed if the runtime ended. DeadlineExceeded has the cause that the
+    /// [client](Runtime::for_client) of `runtime` knows.
     pub fn start<T: Send + 'static>(
         runtime: &Runtime,
         op: &'static str,
@@ -89,15 +106,16 @@ impl Operation {
         work: impl Future<Output = Result<T>> + Send + 'static,
         complete: impl FnOnce(Result<T>) + Send + 'static,
     ) -> Self {
-        let (operation, work) = Self::prepare(op, false, timeout, cancel, work, complete);
+        let (operation, work) = Self::prepare(runtime, op, false, timeout, cancel, work, complete);
         runtime.spawn(work);
         operation
     }
 
-    /// As [`start`](Self::start), but nothing runs until the work is given to a runtime. The timeout starts now. If
+    /// As [`start`](Self::start), but nothing runs until the work is given to `runtime`. The timeout starts now. If
     /// `writes` is true, Cancelled and DeadlineExceeded say that the write may have been applied. Work that is dropped
     /// completes with Closed.
     pub fn prepare<T: Send + 'static>(
+        runtime: &Runtime,
         op: &'static str,
         writes: bool,
         timeout: Timeout,
@@ -108,7 +126,7 @@ impl Operation {
         let deadline = timeout.deadline();
         let error_result = move |kind| Err(Error::new(kind, op).with_maybe_applied(writes));
         let completion = Completion { op, complete: Some(complete), result_type: std::marker::PhantomData };
-        let cancel_token = cancel.0.clone();
+        let (cancel_token, with_known_causes) = (cancel.0.clone(), runtime.known_causes());
         // `scope` only lets the work read the deadline; it does not enforce it.
         // Boxed before it becomes part of another future, which would copy it.
         let work = Box::pin(
@@ -125,6 +143,7 @@ impl Operation {
                 () = cancel_token.cancelled() => error_result(ErrorKind::Cancelled),
                 () = deadline.wait_until_passed() => error_result(ErrorKind::DeadlineExceeded),
             };
+            let result = result.map_err(with_known_causes);
             // A panic here is a bug in the C library or the Python package. It is logged, and the thread continues.
             if let Err(panic) = std::panic::catch_unwind(AssertUnwindSafe(|| completion.complete(result))) {
                 drop(panic_to_error(op, &*panic));
@@ -149,7 +168,7 @@ impl Operation {
         let done = Arc::new(OnceLock::new());
         let sender = done.clone();
         let complete = move |result| drop(sender.set(Mutex::new(Some(result))));
-        let (_, work) = Self::prepare(op, false, timeout, cancel, work, complete);
+        let (_, work) = Self::prepare(runtime, op, false, timeout, cancel, work, complete);
         let result = locked(runtime.wait_for(work, Duration::MAX, |_| done.wait())).take();
         result.unwrap_or_else(|| Err(Error::new(ErrorKind::Internal, op).with_detail("no completion came")))
     }

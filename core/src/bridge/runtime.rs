@@ -26,6 +26,8 @@ use crate::base::error::{Error, ErrorKind, Result};
 use crate::base::sync::locked;
 use crate::base::time::Deadline;
 use crate::client::Client;
+use crate::config::EtcdSource;
+use crate::transport::Transport;
 
 mod driver;
 mod stack;
@@ -34,7 +36,11 @@ use self::driver::RuntimeDriver;
 
 /// Keeps the runtime running. Clones share it.
 #[derive(Clone, Debug)]
-pub struct Runtime(Arc<Inner>);
+pub struct Runtime {
+    /// Of the clients on whose behalf this handle runs operations.
+    transports: Arc<[Transport]>,
+    inner: Arc<Inner>,
+}
 
 /// The order of the fields matters. Dropping `driver` first leaves the driver thread with the last reference, so that
 /// this thread shuts the runtime down. A thread cannot do that while it is running the runtime.
@@ -78,16 +84,43 @@ impl Runtime {
     pub fn shared(op: &'static str) -> Result<Self> {
         let mut current = locked(CURRENT.get());
         if let Some(inner) = current.upgrade() {
-            return Ok(Self(inner));
+            return Ok(Self::without_clients(inner));
         }
         let new = Self::start(op)?;
-        *current = Arc::downgrade(&new.0);
+        *current = Arc::downgrade(&new.inner);
         Ok(new)
     }
 
     /// The runtime of this process, if there is one.
     pub fn if_running() -> Option<Self> {
-        locked(CURRENT.get()).upgrade().map(Self)
+        locked(CURRENT.get()).upgrade().map(Self::without_clients)
+    }
+
+    fn without_clients(inner: Arc<Inner>) -> Self {
+        Self { transports: Arc::default(), inner }
+    }
+
+    /// A handle for the operations of a client. If one times out, its error has the cause that the client knows. The
+    /// handle does not keep the client open.
+    #[must_use]
+    pub fn for_client(self, client: &Client) -> Self {
+        Self { transports: Arc::new([client.kv_client().transport().clone()]), ..self }
+    }
+
+    /// As [`for_client`](Self::for_client), for the operations of a manager that has these sources in etcd.
+    #[must_use]
+    pub fn for_sources<'a>(self, sources: impl IntoIterator<Item = &'a EtcdSource>) -> Self {
+        let transports = sources.into_iter().map(|source| source.client().kv_client().transport().clone());
+        Self { transports: transports.collect(), ..self }
+    }
+
+    /// A function that adds the causes that the clients of this handle know to a timeout.
+    pub(super) fn known_causes(&self) -> impl FnOnce(Error) -> Error + Send + use<> {
+        let transports = self.transports.clone();
+        move |error| match error.kind() {
+            ErrorKind::DeadlineExceeded => transports.iter().fold(error, |error, each| each.with_known_cause(error)),
+            _ => error,
+        }
     }
 
     fn start(op: &'static str) -> Result<Self> {
@@ -107,7 +140,7 @@ impl Runtime {
             }
         })
         .map_err(failed)?;
-        Ok(Self(inner))
+        Ok(Self::without_clients(inner))
     }
 
     /// Connects a client whose tasks run here. The runtime keeps running until they have ended.
@@ -131,7 +164,7 @@ impl Runtime {
 
     /// Returns a handle for spawning tasks. It does not keep the runtime running.
     pub(super) fn handle(&self) -> &Handle {
-        self.0.driver.handle()
+        self.inner.driver.handle()
     }
 
     /// Runs `work` in the background and keeps the runtime running until it ends.
@@ -146,7 +179,7 @@ impl Runtime {
             work.await;
             drop(runtime);
         });
-        self.0.driver.wake_driver_thread();
+        self.inner.driver.wake_driver_thread();
     }
 
     /// Polls `work` once on this thread and returns a future for the remainder. So everything before its first await
@@ -186,7 +219,7 @@ impl Runtime {
     pub fn wait_for<T>(&self, work: Work, timeout: Duration, wait: impl FnOnce(Duration) -> T) -> T {
         let deadline = Deadline::after(timeout);
         let blocked = BlockedSignals::new();
-        let mut waiter = self.0.driver.begin_wait();
+        let mut waiter = self.inner.driver.begin_wait();
         let Some(work) = waiter.run(work, deadline) else {
             drop(waiter);
             return wait(Duration::ZERO);
@@ -199,13 +232,13 @@ impl Runtime {
     /// Tokio wakes the runtime with a system call for each task that another thread spawns. Threads that come while the
     /// runtime is busy share one such task.
     fn spawn_with_others(&self, work: Work) {
-        let mut not_started = locked(&self.0.not_started.0);
+        let mut not_started = locked(&self.inner.not_started.0);
         not_started.push(work);
         if not_started.len() == 1 {
             drop(not_started);
             let runtime = self.clone();
             self.spawn_with_signals_blocked(async move {
-                let all = std::mem::take(&mut *locked(&runtime.0.not_started.0));
+                let all = std::mem::take(&mut *locked(&runtime.inner.not_started.0));
                 all.into_iter().for_each(|work| runtime.spawn(work));
             });
         }

@@ -127,6 +127,11 @@ impl Client {
 }
 
 impl EtcdSource {
+    #[cfg(feature = "bridge")]
+    pub(crate) fn client(&self) -> &Client {
+        &self.client
+    }
+
     /// Sets a timeout for each call, covering all of its requests. Without it, each request has the client's request
     /// timeout.
     pub fn with_timeout(mut self, timeout: Duration) -> Self {

@@ -6,8 +6,7 @@
 //! - `task`: the background task that writes the key
 //! - `by_key`: the order of a client's publishers of one key
 
-use std::sync::atomic::Ordering;
-use std::sync::{Arc, OnceLock};
+use std::sync::Arc;
 use std::time::Duration;
 
 use self::by_key::PublishersByKey;
@@ -53,7 +52,7 @@ impl Publishers {
         let services = (self.leases.clone(), self.watches.clone(), self.tasks.clone());
         let task = Task::new(shared.clone(), services, self.by_key.clone(), &spec);
         self.tasks.spawn_self_terminating(Box::new(task).run());
-        Publisher { shared, is_background: spec.background, removed: OnceLock::new() }
+        Publisher { shared, is_background: spec.background }
     }
 
     /// Lets all present keys end without [a last value](Publisher::set_last_value).
@@ -67,7 +66,6 @@ impl Publishers {
 pub(crate) struct Publisher {
     shared: Arc<PublisherState>,
     is_background: bool,
-    removed: OnceLock<Result<()>>,
 }
 
 impl Publisher {
@@ -98,7 +96,7 @@ impl Publisher {
         // A request in flight is cancelled before the state changes. Then it is known whether it was sent.
         self.end();
         shared.until(|status| status.has_task_stopped().then_some(())).await;
-        Err(error.with_maybe_applied(shared.was_sent.load(Ordering::Relaxed)))
+        Err(error.with_maybe_applied(shared.status().was_sent(1)))
     }
 
     pub(crate) fn key(&self) -> &[u8] {
@@ -168,20 +166,13 @@ impl Publisher {
     pub(crate) async fn remove(&self) -> Result<()> {
         let op = self.shared.key_kind.instance_or_key("registration.deregister", "publication.unpublish");
         self.end();
-        if let Some(result) = self.removed.get() {
-            return result.clone();
-        }
-        let deadline = Deadline::after(self.shared.kv_client.request_timeout());
-        let removed = deadline.run_within(self.shared.until(|status| status.removed)).await;
-        let result = || {
-            if removed.is_ok_and(|removed| removed) {
-                return Ok(());
-            }
-            let ttl = self.shared.status().lease.as_ref().map_or(Duration::ZERO, Lease::ttl).as_secs();
-            let error = Error::new(ErrorKind::DeadlineExceeded, op).with_key(&self.shared.key).with_retryable(false);
-            Err(error.with_detail(format!("etcd is unavailable: the lease expires {ttl} s after its last renewal")))
+        let shared = &self.shared;
+        let expiry = || {
+            let ttl = shared.status().lease.as_ref().map_or(Duration::ZERO, Lease::ttl).as_secs();
+            format!("the lease expires {ttl} s after its last renewal")
         };
-        self.removed.get_or_init(result).clone()
+        let removed = shared.revocation.wait(&shared.kv_client, op, shared.until(|status| status.removed), expiry);
+        removed.await.map_err(|error| error.with_key(&shared.key))
     }
 
     /// Waits for at most `timeout` until the key is written. Then ends, and leaves the key until its lease expires.
@@ -211,11 +202,11 @@ async fn until_stored(shared: &PublisherState, op: &'static str, generation: u64
         return outcome.map_err(|error| error.with_op(op).with_key_if_missing(&shared.key));
     }
     let error = Error::new(ErrorKind::DeadlineExceeded, op).with_key(&shared.key).with_maybe_applied(true);
-    let cause = shared.status().last_error().cloned();
-    Err(match (shared.kv_client.transport().why_unavailable(), cause) {
-        (Some(why), _) => error.with_source(why),
-        (None, Some(cause)) => error.with_source(cause),
-        (None, None) => error.with_detail("no answer"),
+    let error = shared.kv_client.transport().with_known_cause(error);
+    Err(match shared.status().last_error().cloned() {
+        _ if error.source_message().is_some() => error,
+        Some(cause) => error.with_source(cause),
+        None => error.with_detail("no answer"),
     })
 }
 

@@ -148,8 +148,10 @@ impl Leadership {
         check_identity(op, identity)?;
         self.client.check_open(op)?;
         let deadline = Deadline::after(self.client.kv_client().request_timeout());
-        let timed_out =
-            |_| Error::new(ErrorKind::DeadlineExceeded, op).with_key(self.key()).with_detail("an earlier one");
+        let timed_out = |_| {
+            let error = Error::new(ErrorKind::DeadlineExceeded, op).with_key(self.key());
+            self.client.kv_client().transport().with_known_cause(error.with_detail("an earlier one"))
+        };
         let mut known_revision = deadline.run_within(self.mod_revision.lock()).await.map_err(timed_out)?;
         self.owner.update_contender_value(op, identity.as_bytes(), &mut known_revision, deadline).await?;
         *locked(&self.identity) = identity.into();

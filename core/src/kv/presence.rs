@@ -49,18 +49,14 @@ impl Kv {
         let key = key.into();
         check_key(WAIT_FOR, &key)?;
         self.client.check_open(WAIT_FOR)?;
-        let (found, cause) = if timeout <= SINGLE_READ_THRESHOLD {
-            (self.get(key.clone()).await.transpose(), None)
+        let found = if timeout <= SINGLE_READ_THRESHOLD {
+            self.get(key.clone()).await.transpose()
         } else {
-            let found = Deadline::after(timeout).run_within(Box::pin(self.first_value(&key))).await.ok();
-            (found, self.kv_client.transport().why_unavailable())
+            Deadline::after(timeout).run_within(Box::pin(self.first_value(&key))).await.ok()
         };
         let timed_out = || {
-            let error = Error::new(ErrorKind::DeadlineExceeded, WAIT_FOR);
-            Err(match cause {
-                Some(cause) => error.with_source(cause),
-                None => error.with_detail("the key has not appeared"),
-            })
+            let error = self.kv_client.transport().with_known_cause(Error::new(ErrorKind::DeadlineExceeded, WAIT_FOR));
+            Err(if error.source_message().is_some() { error } else { error.with_detail("the key has not appeared") })
         };
         found.unwrap_or_else(timed_out).map_err(|error| error.with_op(WAIT_FOR).with_key_if_missing(&key))
     }

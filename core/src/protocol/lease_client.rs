@@ -22,6 +22,7 @@ use tokio_util::sync::CancellationToken;
 pub(crate) use self::grants::{LeaseClient, revoke_if_exists};
 pub(crate) use self::lease_end::LeaseEnd;
 pub(crate) use self::random_id::random_id;
+pub(crate) use self::revocation::Revocation;
 use crate::base::error::{Error, Result};
 use crate::base::loss_reason::LossReason;
 use crate::base::monitoring::StatusSource;
@@ -32,6 +33,7 @@ mod lease_end;
 mod random_id;
 mod renewable;
 mod renewals;
+mod revocation;
 mod slow_streams;
 mod stream;
 

@@ -11,6 +11,7 @@
 //! - `token`: the user's auth token, renewed once for all requests
 //! - `identity/`, `endpoints/`, `routing/`: which cluster is ours, which endpoints work, and where a request goes
 //! - `handle`: [`Transport`], the handle through which a client sends everything
+//! - `known_cause`: adds the failures of the endpoints to the error of a call
 //! - `unary/`, `streams/`, `upkeep/`: requests, streams and background tasks
 //! - `connect`: builds all of it
 //!
@@ -29,6 +30,7 @@ pub(crate) mod http2;
 #[cfg(feature = "tls")]
 pub mod https;
 mod identity;
+mod known_cause;
 mod routing;
 mod server_features;
 mod streams;

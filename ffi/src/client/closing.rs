@@ -45,7 +45,7 @@ pub extern "C" fn gocore_etcd_client_close_async(
         let until = client.set_close_deadline(parse_timeout(op, timeout_ms)?, CALLBACK_TIMEOUT);
         client.begin_close(until);
         let (core_client, other_callbacks) = (client.client.clone(), client.other_callbacks_ended());
-        let work = client.unless_abandoned(op, async move {
+        let work = client.unless_abandoned(op, false, async move {
             let closed = core_client.close().await;
             other_callbacks.await;
             closed

@@ -37,10 +37,8 @@ pub(crate) struct RuntimeGuard(Runtime);
 static RUNTIME_GUARDS: PerProcess<AtomicUsize> = PerProcess::new();
 
 impl RuntimeGuard {
-    /// # Errors
-    /// ResourceExhausted if the system provides no thread.
-    pub(crate) fn start(op: &'static str) -> Result<Self> {
-        Ok(Self::from(Runtime::shared(op)?))
+    pub(crate) fn runtime(&self) -> &Runtime {
+        &self.0
     }
 }
 
@@ -137,10 +135,12 @@ impl Background {
         async move { drop(pending.wait_for(holds).await) }
     }
 
-    /// Runs `work` until it ends. Fails with Closed if `abandoned` is cancelled first.
+    /// Runs `work` until it ends. Fails with Closed if `abandoned` is cancelled first. If the work `writes`, that may
+    /// have been applied.
     pub(crate) fn unless_abandoned<T, W: Future<Output = Result<T>> + Send + 'static>(
         &self,
         op: &'static str,
+        writes: bool,
         work: W,
     ) -> impl Future<Output = Result<T>> + Send + 'static + use<T, W> {
         let abandoned = self.abandoned.clone();
@@ -148,7 +148,9 @@ impl Background {
             tokio::select! {
                 biased;
                 result = work => result,
-                () = abandoned.cancelled() => Err(new_error(ErrorKind::Closed, op, "the client was closed meanwhile")),
+                () = abandoned.cancelled() => {
+                    Err(new_error(ErrorKind::Closed, op, "the client was closed meanwhile").with_maybe_applied(writes))
+                }
             }
         }
     }
@@ -176,8 +178,18 @@ impl Drop for WaitingGuard<'_> {
     }
 }
 
-impl AsRef<Background> for Background {
-    fn as_ref(&self) -> &Background {
+/// An object on which calls are made that do not block.
+pub(crate) trait CallOwner {
+    fn background(&self) -> &Background;
+
+    /// The runtime for its calls, as [`Background::runtime`].
+    fn call_runtime(&self, op: &'static str) -> Result<Runtime> {
+        self.background().runtime(op)
+    }
+}
+
+impl CallOwner for Background {
+    fn background(&self) -> &Background {
         self
     }
 }

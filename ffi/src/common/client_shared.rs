@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 use gocore_etcd_core::bridge::{Timeout, prepare_close};
 use gocore_etcd_core::{Client, Result};
 
-use crate::common::background::Background;
+use crate::common::background::{Background, CallOwner};
 use crate::common::executor::{self, CallbackExecutor};
 
 /// Shared by the handle, the calls on it, and everything that was made with the client.
@@ -88,8 +88,8 @@ impl Deref for ClientShared {
     }
 }
 
-impl AsRef<Background> for ClientShared {
-    fn as_ref(&self) -> &Background {
+impl CallOwner for ClientShared {
+    fn background(&self) -> &Background {
         &self.background
     }
 }

@@ -64,7 +64,8 @@ pub(crate) fn async_write(
     change: impl Future<Output = Result<()>> + Send + 'static,
 ) -> AsyncCall<ClientShared, EagerRequest, NoConversion<()>> {
     // A release continues while the client closes.
-    let work = EagerRequest { runtime: client.runtime(op).ok(), work: Box::pin(client.unless_abandoned(op, change)) };
+    let change = timeout.scope(client.unless_abandoned(op, true, change));
+    let work = EagerRequest { runtime: client.runtime(op).ok(), work: Box::pin(change) };
     let (owner, wait, key) = (client.clone(), (timeout, CancelToken::new()), key.to_owned());
     AsyncCall { owner, timeout_and_cancel: wait, key, writes: true, work, convert: |(), _| () }
 }

@@ -176,7 +176,8 @@ pub extern "C" fn gocore_etcd_config_manager_new(
         let defaults = Json::from(json(&setup.defaults));
         let engine = Engine::new(setup, defaults)?;
         let validator = Validator::new(op, validate, owned_user_data, background)?;
-        let inner = Arc::new(ManagerInner::new(engine, validator, name, RuntimeGuard::start(op)?));
+        let runtime = Runtime::shared(op)?.for_sources(sources.iter().filter_map(|source| source.in_etcd()));
+        let inner = Arc::new(ManagerInner::new(engine, validator, name, RuntimeGuard::from(runtime)));
         out.give(gocore_etcd_config_manager(ForkGuarded::new(Arc::new(ManagerShared::new(inner, sources)))));
         Ok(OK)
     })

@@ -14,7 +14,9 @@ use std::ptr;
 use std::sync::Arc;
 use std::time::{Duration, SystemTime};
 
-use gocore_etcd_core::bridge::{CancelToken, ForkGuarded, checked_once, invalid, lock_of_run, unix_millis};
+use gocore_etcd_core::bridge::{
+    CancelToken, ForkGuarded, Timeout, checked_once, end_run, invalid, lock_of_run, unix_millis,
+};
 use gocore_etcd_core::{ErrorKind, OnceOptions, Result, Run};
 
 use crate::client::gocore_etcd_client;
@@ -222,23 +224,19 @@ fn finish(
     op: &'static str,
     run: &Arc<Run>,
     failure: *const c_char,
+    timeout: Timeout,
 ) -> Result<impl Future<Output = Result<()>> + Send + use<>> {
     // The reason may be the message of any error. If it were refused, the run would count as interrupted.
     let failure = (!failure.is_null()).then(|| lossy_string(op, "failure", failure)).transpose()?;
-    let (run, failure) = (run.clone(), failure.map(Cow::into_owned));
-    Ok(async move {
-        match failure {
-            Some(reason) => run.fail(&reason).await,
-            None => run.finish().await,
-        }
-    })
+    Ok(end_run(run.clone(), failure.map(Cow::into_owned), timeout))
 }
 
 /// Records the result of the run, and releases its lock. Idempotent: the result of the first call is the one that
 /// counts. The handle must still be freed.
 ///
 /// `failure` may be NULL: the run has succeeded. Otherwise it has failed, and the first 200 characters are stored as
-/// the reason. `timeout_ms`: 0 is the client's request timeout for each request.
+/// the reason. `timeout_ms`: 0 is the client's request timeout for each request. A longer one, or
+/// GOCORE_ETCD_WAIT_FOREVER, outlasts an outage, until the lock is lost.
 ///
 /// If etcd does not answer in time, the result is written in the background for as long as the lock is held, also after
 /// the run was freed. Another call waits for that. Closing the client leaves it the time that closing may take.
@@ -256,7 +254,8 @@ pub extern "C" fn gocore_etcd_run_finish(
     let op = "job.finish";
     ffi_call(op, err, || {
         let run = handle(op, "run", run)?;
-        releasable::blocking_write(op, &run.client, run.held.key(), timeout_ms, finish(op, &run.held, failure)?)
+        let finish = finish(op, &run.held, failure, parse_timeout(op, timeout_ms)?)?;
+        releasable::blocking_write(op, &run.client, run.held.key(), timeout_ms, finish)
     })
 }
 
@@ -281,7 +280,8 @@ pub extern "C" fn gocore_etcd_run_finish_async(
 ) -> gocore_etcd_status {
     ffi_call_async("job.finish_async", callback, (user_data, user_free), err, |op| {
         let run = handle(op, "run", run)?;
-        let (finish, timeout) = (finish(op, &run.held, failure)?, parse_timeout(op, timeout_ms)?);
+        let timeout = parse_timeout(op, timeout_ms)?;
+        let finish = finish(op, &run.held, failure, timeout)?;
         Ok(releasable::async_write(op, &run.client, run.held.key(), timeout, finish))
     })
 }

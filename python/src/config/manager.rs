@@ -58,10 +58,11 @@ impl ConfigManager {
     fn new(py: Python<'_>, setup: SetupArgument<'_>, defaults: Py<PyAny>) -> PyResult<Self> {
         let op = "config.manager";
         catch_errors(py, op, || {
+            let runtime = Runtime::shared(op)?.for_sources(setup.sources_in_etcd());
             Ok(Self(ForkGuarded::new(Arc::new(Shared {
                 engine: Engine::new(setup.into_setup(op)?, Arc::new(defaults))?,
                 problems: Mutex::new(broadcast::Sender::new(MAX_PROBLEMS)),
-                runtime: Runtime::shared(op)?,
+                runtime,
             }))))
         })
     }

@@ -130,6 +130,10 @@ impl ConfigSource {
         Self(ForkGuarded::new(Inner { location: Location::Custom(source), runtime }))
     }
 
+    pub(crate) fn in_etcd(&self) -> Option<&EtcdSource> {
+        if let Location::Etcd(source) = &self.0.get_ignoring_fork().location { Some(source) } else { None }
+    }
+
     /// The source, for a configuration manager.
     ///
     /// # Errors

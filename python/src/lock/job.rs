@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::{Duration, SystemTime};
 
-use gocore_etcd_core::bridge::unix_millis;
+use gocore_etcd_core::bridge::{Timeout, end_run, unix_millis};
 use gocore_etcd_core::{Client as CoreClient, Job, OnceOptions, Run as CoreRun};
 use pyo3::IntoPyObjectExt;
 use pyo3::prelude::*;
@@ -30,9 +30,11 @@ lock_like_methods! { Run, "job", is_held, finish as "job.finish", {
         self.0.get_ignoring_fork().attempt()
     }
 
-    /// Starts recording a failure and releasing the lock; the result is None.
-    fn fail(&self, py: Python<'_>, timeout_ns: Option<i64>, reason: String) -> PyResult<Operation> {
-        self.0.release(py, Call::write("job.fail", timeout_ns), |run| async move { run.fail(&reason).await })
+    /// Starts recording a success or the reason of a failure, and releasing the lock; the result is None. At the end of
+    /// a block, the client's request timeout applies too.
+    fn end(&self, py: Python<'_>, timeout_ns: Option<i64>, failure: Option<String>, is_block_end: bool) -> PyResult<Operation> {
+        let call = Call::write(if failure.is_some() { "job.fail" } else { "job.finish" }, timeout_ns);
+        self.0.release(py, call, |run| end_run(run, failure, if is_block_end { Timeout::Default } else { call.timeout }))
     }
 } }
 

@@ -63,7 +63,8 @@ impl Operation {
                 Err(error) => Err(with_key(error, &key)),
             }));
         };
-        let (operation, work) = bridge::Operation::prepare(op, writes, timeout, CancelToken::new(), work, complete);
+        let (operation, work) =
+            bridge::Operation::prepare(runtime, op, writes, timeout, CancelToken::new(), work, complete);
         let not_started = Mutex::new(Some((runtime.clone(), work)));
         Self { shared: ForkGuarded::new(Shared { operation, pending, not_started }), is_detached: false }
     }

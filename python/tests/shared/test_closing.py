@@ -7,7 +7,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
-from gocore_etcd import ClosedError, DeadlineExceededError, Descriptor
+from gocore_etcd import Client, ClosedError, DeadlineExceededError, Descriptor
 
 ABANDONED = "whose work still runs"
 SHORT_WAIT = 0.2
@@ -105,6 +105,21 @@ def swallow(call, *args):
         call(*args)
 
 
+def connect_like(client):
+    return Client([each["address"] for each in client.status()["endpoints"]], prefix=client.prefix + "-other")
+
+
+def swallow_in_another_job(client):
+    with connect_like(client) as other, other.once("other", due=1e9):
+        swallow(client.kv.get, "k")
+
+
+def swallow_of_another_client(client):
+    other = connect_like(client)
+    other.close()
+    swallow(other.kv.get, "k")
+
+
 LAST_STEPS = {
     "nothing": ("succeeded", lambda _client, run, _pool: repr(run)),
     "finish": ("succeeded", lambda _client, run, _pool: run.finish()),
@@ -115,6 +130,22 @@ LAST_STEPS = {
     "catches Closed": ("interrupted", lambda client, *_: swallow(client.kv.get, "k")),
     "is_held in a helper": ("interrupted", lambda _client, run, pool: pool.submit(run.is_held).result()),
     "put in a helper": ("interrupted", lambda _client, run, pool: pool.submit(swallow, run.put, "k", "v").result()),
+    "a helper catches Closed": (
+        "interrupted",
+        lambda client, _run, pool: pool.submit(swallow, client.kv.get, "k").result(),
+    ),
+    "a helper catches Closed before a request": (
+        "interrupted",
+        lambda client, _run, pool: pool.submit(swallow, client.kv.watch, "k").result(),
+    ),
+    "a helper with a job of its own catches Closed": (
+        "succeeded",
+        lambda client, _run, pool: pool.submit(swallow_in_another_job, client).result(),
+    ),
+    "a helper catches Closed of another client": (
+        "succeeded",
+        lambda client, _run, pool: pool.submit(swallow_of_another_client, client).result(),
+    ),
     "Closed of a helper": ("interrupted", lambda client, _run, pool: pool.submit(client.kv.get, "k").result()),
 }
 
@@ -126,10 +157,24 @@ def test_a_job_that_ends_during_the_wait_has_its_result_unless_it_saw_the_close(
     with working(in_block(client.once("k", due=1e9)), lambda run: last_step(client, run, pool)) as (_, outcome):
         closing = pool.submit(client.close)
         assert unrelated.wait_lost(timeout=60)
-        swallow(client.kv.get, "what other threads see does not count")
+        swallow(client.kv.get, "what the main thread sees does not count")
     closing.result()
     assert other_client.jobs()[0].state == state
     assert (outcome.exception() is None) == (state == "succeeded")
+
+
+def test_the_closed_errors_that_the_library_handles_itself_interrupt_no_job(client, other_client, pool, until):
+    unrelated, candidacy = client.lock("unrelated"), client.candidacy("candidacy", "me")
+    subscription = client.kv.watch("k", lambda _: None)
+    states = pool.submit(list, candidacy)
+    with working(in_block(client.once("k", due=1e9))):
+        with working(lambda work: client.run_as_leader("leader", "me")(work)()):
+            closing = pool.submit(client.close)
+            assert unrelated.wait_lost(timeout=60)
+        states.result()
+        until(lambda: subscription._cancelled)
+    closing.result()
+    assert other_client.jobs()[0].state == "succeeded"
 
 
 NOT_AWAITED = {

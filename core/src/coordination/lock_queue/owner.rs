@@ -308,7 +308,7 @@ impl Owner {
     /// The error for a release that has not finished by the deadline.
     fn release_timed_out(&self, op: &'static str) -> Error {
         let error = Error::new(ErrorKind::DeadlineExceeded, op).with_key(&self.key).with_maybe_applied(true);
-        error.with_detail("it is still being released")
+        self.contenders.kv_client.transport().with_known_cause(error.with_detail("it is still being released"))
     }
 }
 

@@ -1,7 +1,6 @@
 //! The status of a published key behind a lock, and the waits for its changes.
 
 use std::convert::Infallible;
-use std::sync::atomic::AtomicBool;
 use std::sync::{Mutex, MutexGuard};
 
 use tokio::sync::Notify;
@@ -12,6 +11,7 @@ use crate::base::error::printable;
 use crate::base::monitoring::{Missing, StatusSource};
 use crate::base::sync::locked;
 use crate::protocol::kv_client::KvClient;
+use crate::protocol::lease_client::Revocation;
 
 /// The `tracing` target. Users configure their logs by this name.
 pub(super) const LOG: &str = "gocore_etcd_core::registry";
@@ -24,8 +24,7 @@ pub(super) struct PublisherState {
     pub(super) key_kind: KeyKind,
     pub(super) key: Box<[u8]>,
     pub(super) kv_client: KvClient,
-    /// Whether a write of the key may have reached a server. Up to date once the registration has ended.
-    pub(super) was_sent: AtomicBool,
+    pub(super) revocation: Revocation,
     status: Mutex<Status>,
     /// Fires after each change of the status.
     changed: Notify,
@@ -55,7 +54,7 @@ impl StatusSource for PublisherState {
 impl PublisherState {
     pub(super) fn new(spec: &PublishSpec, kv_client: KvClient) -> Self {
         let (key_kind, key, status) = (spec.key_kind, spec.key.as_slice().into(), Mutex::new(Status::new(spec)));
-        Self { key_kind, key, kv_client, was_sent: AtomicBool::new(false), status, changed: Notify::new() }
+        Self { key_kind, key, kv_client, revocation: Revocation::default(), status, changed: Notify::new() }
     }
 
     /// The key, for the log.

@@ -52,6 +52,8 @@ pub(super) struct Status {
     exists: bool,
     /// The state that was last reported to the waiters.
     pub(super) state: RegistrationState,
+    /// The newest generation whose write may have been applied without a response. Up to date once the task has stopped.
+    sent_generation: u64,
     /// The newest generation that was stored.
     stored_generation: u64,
     /// The last failure, with the generation that it concerns.
@@ -75,6 +77,7 @@ impl Status {
             lease: None,
             exists: false,
             state: RegistrationState::Recovering,
+            sent_generation: 0,
             stored_generation: 0,
             failure: None,
             removed: None,
@@ -104,7 +107,7 @@ impl Status {
 
     /// Sets the newest value and returns the number of its generation.
     pub(super) fn replace(&mut self, value: Vec<u8>) -> u64 {
-        if *value != *self.value {
+        if *value != *self.value || self.has_task_stopped() {
             self.value = value.into();
             self.begin_generation();
         }
@@ -116,7 +119,7 @@ impl Status {
     pub(super) fn pause(&mut self, is_paused: bool) -> u64 {
         let was_wanted = self.is_wanted();
         self.is_paused = is_paused;
-        if self.is_wanted() != was_wanted {
+        if self.is_wanted() != was_wanted || self.has_task_stopped() {
             self.begin_generation();
         }
         self.stop_awaiting_health_check();
@@ -183,6 +186,16 @@ impl Status {
         self.generation > self.stored_generation
     }
 
+    pub(super) fn set_sent(&mut self, generation: u64) {
+        self.sent_generation = self.sent_generation.max(generation);
+    }
+
+    /// Whether a write of this generation, or of a newer one, may have been applied without a response. A change
+    /// after the task has stopped always begins a generation, so it was not sent.
+    pub(super) fn was_sent(&self, generation: u64) -> bool {
+        self.sent_generation >= generation
+    }
+
     /// Records that this generation is in etcd. Returns whether the instance was missing although it had been
     /// registered before.
     pub(super) fn set_stored(&mut self, generation: u64) -> bool {
@@ -214,11 +227,15 @@ impl Status {
             (RegistrationState::Conflict, Some((_, error))) => Some(Err(error.clone())),
             (RegistrationState::Deregistered, _) => {
                 let why = key_kind.instance_or_key("it was deregistered", "it was unpublished");
-                Some(Err(Error::new(ErrorKind::Closed, key_kind.op()).with_detail(why)))
+                let error = Error::new(ErrorKind::Closed, key_kind.op()).with_detail(why);
+                Some(Err(error.with_maybe_applied(self.was_sent(generation) || self.stored_generation >= generation)))
             }
             _ if self.stored_generation >= generation => Some(Ok(())),
             // It is still tried again, but only the owner can fix the cause.
-            (_, Some((failed, error))) if *failed >= generation && !error.is_retryable() => Some(Err(error.clone())),
+            (_, Some((failed, error))) if *failed >= generation && !error.is_retryable() => {
+                let is_cut_off = error.kind() == ErrorKind::Closed && self.was_sent(generation);
+                Some(Err(error.clone().with_maybe_applied(error.maybe_applied() || is_cut_off)))
+            }
             _ => None,
         }
     }

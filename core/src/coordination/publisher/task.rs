@@ -173,7 +173,7 @@ impl Task {
             for lease in &leases {
                 match is_left_to_expire {
                     true => self.leases.abandon(lease, why),
-                    false => self.leases.end(lease, why).await,
+                    false => self.leases.end_for_caller(lease, why, &self.shared.revocation).await,
                 }
             }
         };

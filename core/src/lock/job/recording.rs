@@ -72,13 +72,14 @@ impl Recording {
         Self(receiver)
     }
 
-    /// Waits until the result is recorded, at most for the request timeout of `kv_client`.
+    /// Waits until the result is recorded, at most until `deadline`, or else for the request timeout of `kv_client`.
     ///
     /// # Cancel safety
     /// Safe.
-    pub(super) async fn wait(&self, kv_client: &KvClient) -> Result<()> {
+    pub(super) async fn wait(&self, kv_client: &KvClient, deadline: Option<Deadline>) -> Result<()> {
         let (op, mut outcome) = (kv_client.op(), self.0.clone());
-        let deadline = kv_client.deadline().min(Deadline::from_task_scope());
+        let callers_deadline = deadline.unwrap_or_else(Deadline::from_task_scope);
+        let deadline = deadline.unwrap_or_else(|| kv_client.deadline().min(callers_deadline));
         match deadline.run_within(outcome.wait_for(Option::is_some)).await {
             Ok(outcome) => {
                 let outcome = outcome.ok().and_then(|outcome| outcome.clone());
@@ -86,12 +87,12 @@ impl Recording {
             }
             Err(_) => {
                 let transport = kv_client.transport();
-                let is_down = transport.why_unavailable().is_some() && !Deadline::from_task_scope().has_passed();
+                let is_down = transport.why_unavailable().is_some() && !callers_deadline.has_passed();
                 let error = Error::new(if is_down { ErrorKind::Unavailable } else { ErrorKind::DeadlineExceeded }, op)
                     .with_detail(
                         "the result is written in the background, unless the lock ends or the client closes first",
                     );
-                Err(transport.with_endpoint_failures(error.with_maybe_applied(true)))
+                Err(transport.with_known_cause(error.with_maybe_applied(true)))
             }
         }
     }

@@ -12,7 +12,7 @@ use super::record::{Record, RunResult, from_unix_millis};
 use super::recording::Recording;
 use super::store::JobStore;
 use crate::base::error::{ErrorKind, Result};
-use crate::base::time::SuspendAwareInstant;
+use crate::base::time::{Deadline, SuspendAwareInstant};
 use crate::coordination::lock_queue::Owner;
 use crate::lock::Lock;
 
@@ -80,7 +80,7 @@ impl Run {
     /// # Cancel safety
     /// Once the future was polled, the result is written in the background, also if the run is dropped.
     pub async fn finish(&self) -> Result<()> {
-        Box::pin(self.end("job.finish", None)).await
+        Box::pin(self.end(None, None)).await
     }
 
     /// As [`Run::finish`], but records that the run has failed. The first 200 characters of `reason` are stored.
@@ -91,23 +91,30 @@ impl Run {
     /// # Cancel safety
     /// Same as for [`Run::finish`].
     pub async fn fail(&self, reason: &str) -> Result<()> {
-        Box::pin(self.end("job.fail", Some(reason.chars().take(MAX_REASON_CHARS).collect()))).await
+        Box::pin(self.end(Some(reason), None)).await
     }
 
-    /// Records the result, a success if `failure` is None, and releases the lock.
-    async fn end(&self, op: &'static str, failure: Option<String>) -> Result<()> {
+    /// Records the result, a success if `failure` is None, and releases the lock. A `deadline` of the caller replaces
+    /// the request timeout.
+    pub(crate) async fn end(&self, failure: Option<&str>, deadline: Option<Deadline>) -> Result<()> {
+        let op = if failure.is_some() { "job.fail" } else { "job.finish" };
         let recording = self.recording.get_or_init(|| {
             self.settled.cancel();
             let duration = u64::try_from(self.started.elapsed().as_millis()).unwrap_or(u64::MAX);
+            let failure = failure.map(|reason| reason.chars().take(MAX_REASON_CHARS).collect());
             let record = Record { end: Some(RunResult { duration, failure }), ..self.start_record.clone() };
             Recording::start(op, self.store.clone(), self.lock.clone(), self.revision, record)
         });
         let kv_client = self.store.client.kv_client().clone().with_op(op);
-        recording.wait(&kv_client).await.map_err(|error| error.with_key_if_missing(self.key()))?;
-        match self.lock.owner().release(op).await {
-            // The result is recorded, and closing releases the lock.
-            Err(error) if error.kind() == ErrorKind::Closed => Ok(()),
-            released => released,
+        recording.wait(&kv_client, deadline).await.map_err(|error| error.with_key_if_missing(self.key()))?;
+        loop {
+            match self.lock.owner().release(op).await {
+                // The result is recorded, and closing releases the lock.
+                Err(error) if error.kind() == ErrorKind::Closed => return Ok(()),
+                // The request timeout has passed. The next call waits until the key is deleted or its lease has ended.
+                Err(error) if error.is_retryable() && deadline.is_some_and(|deadline| !deadline.has_passed()) => {}
+                released => return released,
+            }
         }
     }
 

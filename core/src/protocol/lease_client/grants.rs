@@ -8,6 +8,7 @@ use tokio::sync::mpsc;
 
 use super::random_id::random_id;
 use super::renewable::RenewalCheck;
+use super::revocation::Revocation;
 use super::stream::{Command, KeepAliveTask};
 use super::{LOG, Lease, LeaseEnd, LeasePurpose, Ttl};
 use crate::base::error::{ErrorKind, Result};
@@ -161,11 +162,16 @@ impl LeaseClient {
     /// The lease is lost as soon as the future is polled. If it is dropped before it completes, the lease expires after
     /// its TTL.
     pub(crate) async fn end(&self, lease: &Lease, why: LeaseEnd) {
+        self.end_for_caller(lease, why, &Revocation::default()).await;
+    }
+
+    /// As [`LeaseClient::end`], and tells `revocation` why an attempt has failed.
+    pub(crate) async fn end_for_caller(&self, lease: &Lease, why: LeaseEnd, revocation: &Revocation) {
         // After an outage, many leases may be lost at once, and no caller waits for them.
         let awaited = lease.why_ended().is_none();
         self.abandon(lease, why);
         if lease.why_ended() != Some(LeaseEnd::NotFound) {
-            self.revoke(lease.id(), lease.ttl(), awaited).await;
+            self.revoke(lease.id(), lease.ttl(), awaited, revocation).await;
         }
     }
 
@@ -187,7 +193,7 @@ impl LeaseClient {
     /// Retries for as long as etcd is unavailable: after a change of its leader, etcd extends all leases by their TTL.
     /// If etcd refuses the request, this retries for one TTL. The lease is not renewed, so it has expired by then.
     /// `awaited` says whether a caller waits for the result.
-    async fn revoke(&self, id: i64, ttl: Duration, awaited: bool) {
+    async fn revoke(&self, id: i64, ttl: Duration, awaited: bool, revocation: &Revocation) {
         let kv_client = self.0.kv_client.clone().with_op("lease.revoke").allow_while_closing();
         let expired = SuspendAwareInstant::now().plus(ttl);
         let mut backoff = Backoff::new(MIN_PAUSE, MAX_PAUSE);
@@ -195,6 +201,7 @@ impl LeaseClient {
             self.0.tasks.background_concurrency_limit(awaited).run(revoke_if_exists(&kv_client, id)).await
         {
             tracing::debug!(target: LOG, %error, lease = format_args!("{id:x}"), "revoke failed");
+            revocation.record_failure(&error);
             if error.is_retryable() {
                 continue; // `run` has already paused after this error
             }
@@ -230,7 +237,9 @@ impl Drop for RevokeOnDrop<'_> {
             let (leases, id, ttl) = (self.leases.clone(), self.id, self.ttl.duration());
             self.leases.0.tasks.spawn_surviving_close(async move {
                 // The lease has no keys. Without this limit, the tasks of all failed grants would add up in an outage.
-                tokio::time::timeout(ttl, leases.revoke(id, ttl, false)).await.unwrap_or_default();
+                tokio::time::timeout(ttl, leases.revoke(id, ttl, false, &Revocation::default()))
+                    .await
+                    .unwrap_or_default();
             });
         }
     }

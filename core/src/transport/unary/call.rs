@@ -32,6 +32,7 @@ impl Transport {
             true => self.send_and_decode(&call, request).await,
             false => Box::pin(self.send_and_decode(&call, request)).instrument(span).await,
         };
+        let response = response.map_err(|error| self.with_known_cause(error));
         let now = SuspendAwareInstant::now();
         self.monitor().metrics().record_request(call.op, now.duration_since(started), &response);
         if !response

@@ -8,7 +8,7 @@ use gocore_etcd_core::Result;
 use gocore_etcd_core::bridge::{CancelToken, Operation, Timeout, catch_panic, invalid, with_key_if_missing};
 
 use super::user_data::UserData;
-use crate::common::background::{Background, PendingCallback};
+use crate::common::background::{CallOwner, PendingCallback};
 use crate::common::entry_point::{OK, ffi_call, mark_timed_out_write, panic_for_a_test};
 use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
 use crate::common::out;
@@ -69,7 +69,7 @@ pub(crate) struct AsyncCall<O, W, M> {
 /// run before this returns.
 pub(crate) fn ffi_call_async<
     C: Callback<H>,
-    O: AsRef<Background> + Send + Sync + 'static,
+    O: CallOwner + Send + Sync + 'static,
     T: Send + 'static,
     H: 'static,
     W,
@@ -90,8 +90,8 @@ where
     ffi_call(op, err, move || {
         let callback = callback.ok_or_else(|| invalid(op, "callback", "must not be NULL"))?;
         let AsyncCall { owner, timeout_and_cancel: (timeout, cancel), key, writes, work, convert } = prepare(op)?;
-        let background = (*owner).as_ref();
-        let (runtime, executor) = (background.runtime(op)?, background.executor.clone());
+        let background = owner.background();
+        let (runtime, executor) = (owner.call_runtime(op)?, background.executor.clone());
         let pending = PendingCallback::begin(background, op)?;
         let complete = move |result: Result<T>| {
             let job = move || {

@@ -35,7 +35,7 @@ pub(crate) fn subscribe(
     out.give(subscriber.clone().into());
     let cancelled = subscriber.cancelled().clone();
     // Stops waiting for the loss when nobody will run callbacks any more.
-    let work = background.unless_abandoned(op, async move { Ok(loss.await) });
+    let work = background.unless_abandoned(op, false, async move { Ok(loss.await) });
     let complete = move |lost: Result<bool>| match lost {
         Ok(true) => subscriber.schedule_call(),
         // Released, or the subscription has ended: there is nothing to report.

@@ -72,7 +72,7 @@ pub(crate) fn subscribe<E: Send + 'static>(
         subscriber.schedule_call();
     }
     let subscriber_to_wake = subscriber.clone();
-    let work = background.unless_abandoned(op, async move {
+    let work = background.unless_abandoned(op, false, async move {
         stream.notify_loop(|| subscriber_to_wake.schedule_call()).await;
         Ok(())
     });

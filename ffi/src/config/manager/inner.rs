@@ -10,7 +10,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Instant;
 
 use futures_util::{FutureExt, Stream, StreamExt, stream};
-use gocore_etcd_core::bridge::{ForkGeneration, Timeout};
+use gocore_etcd_core::bridge::{CancelToken, ForkGeneration, Runtime, Timeout};
 use gocore_etcd_core::config::engine::{Assignment, Candidate, Engine, Step};
 use gocore_etcd_core::{Document, Error, Result};
 use tokio::sync::{broadcast, oneshot};
@@ -18,10 +18,10 @@ use tokio::sync::{broadcast, oneshot};
 use super::Json;
 use super::update_callback::UpdateCallback;
 use super::validator::Validator;
-use crate::common::background::{Background, PendingCallback, RuntimeGuard};
+use crate::common::background::{Background, CallOwner, PendingCallback, RuntimeGuard};
 use crate::common::callback::stream::subscribe;
 use crate::common::callback::user_data::UserData;
-use crate::common::entry_point::mark_timed_out_write;
+use crate::common::entry_point::{mark_timed_out_write, wait};
 use crate::common::executor::subscriber::Subscriber;
 use crate::config::json::json;
 use crate::config::source::shared::SourceShared;
@@ -48,9 +48,13 @@ impl Drop for ManagerShared {
     }
 }
 
-impl AsRef<Background> for ManagerShared {
-    fn as_ref(&self) -> &Background {
+impl CallOwner for ManagerShared {
+    fn background(&self) -> &Background {
         &self.inner.background
+    }
+
+    fn call_runtime(&self, _: &'static str) -> Result<Runtime> {
+        Ok(self.inner.runtime.runtime().clone())
     }
 }
 
@@ -88,12 +92,12 @@ impl ManagerShared {
             let engine = self.inner.engine.clone();
             let report = async move { engine.report_failed_start().map(Ok).await };
             // The caller needs the error of the read.
-            drop(self.inner.background.wait(op, Timeout::Never, report));
+            drop(self.inner.wait(op, Timeout::Never, report));
         }
         self.watch_after_read(op, read)?;
         let engine = self.inner.engine.clone();
         // The watch has started, also if its report is late.
-        drop(self.inner.background.wait(op, timeout, async move { engine.report_start().map(Ok).await }));
+        drop(self.inner.wait(op, timeout, async move { engine.report_start().map(Ok).await }));
         Ok(())
     }
 
@@ -144,13 +148,23 @@ pub(crate) struct ManagerInner {
     errors: Mutex<broadcast::Sender<Error>>,
     created_in: ForkGeneration,
     /// Keeps the runtime alive, because a manager can watch a file after the client of its other sources was closed.
-    _runtime: RuntimeGuard,
+    runtime: RuntimeGuard,
 }
 
 impl ManagerInner {
     pub(crate) fn new(engine: Engine<Json>, validator: Validator, name: String, runtime: RuntimeGuard) -> Self {
         let (background, errors) = (validator.background.clone(), Mutex::new(broadcast::Sender::new(MAX_ERRORS)));
-        Self { engine, validator, background, name, errors, created_in: ForkGeneration::current(), _runtime: runtime }
+        Self { engine, validator, background, name, errors, created_in: ForkGeneration::current(), runtime }
+    }
+
+    /// Runs `work` and blocks until it ends. A timeout has the cause that the client of any source knows.
+    fn wait<T: Send + 'static>(
+        &self,
+        op: &'static str,
+        timeout: Timeout,
+        work: impl Future<Output = Result<T>> + Send + 'static,
+    ) -> Result<T> {
+        wait(self.runtime.runtime(), op, timeout, CancelToken::new(), work)
     }
 
     /// The errors that occur while the sources are watched, from now on. The channel closes at the next reset.
@@ -205,7 +219,7 @@ impl ManagerInner {
         mut change: impl FnMut(&CStr) -> Option<Result<Document>>,
     ) -> Result<()> {
         let started = Instant::now();
-        let mut step = self.background.wait(op, timeout, start)?;
+        let mut step = self.wait(op, timeout, start)?;
         loop {
             step = match step {
                 Step::Validate(candidate) if candidate.write_op().is_some() => {
@@ -218,7 +232,7 @@ impl ManagerInner {
                     let Some(document) = change(newest.value()).transpose()? else { return Ok(()) };
                     let engine = self.engine.clone();
                     let write = async move { engine.write(&newest, document).await };
-                    self.background.wait(op, time_left(timeout, started), write)?
+                    self.wait(op, time_left(timeout, started), write)?
                 }
                 Step::Done => return Ok(()),
             };
@@ -236,7 +250,7 @@ impl ManagerInner {
             return self.validate_and_apply(op, timeout, candidate.refuse_or_use_last_accepted(why)?);
         }
         let (engine, document) = (self.engine.clone(), candidate.document().clone());
-        self.background.wait(op, timeout, async move { engine.accept(candidate, document, merged).await })
+        self.wait(op, timeout, async move { engine.accept(candidate, document, merged).await })
     }
 
     /// As [`ManagerInner::read`], without blocking. The validator runs where callbacks run.

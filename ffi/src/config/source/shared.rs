@@ -65,6 +65,10 @@ impl SourceShared {
         matches!(self.location, Location::Etcd(_)).then_some(&self.background)
     }
 
+    pub(crate) fn in_etcd(&self) -> Option<&EtcdSource> {
+        if let Location::Etcd(source) = &self.location { Some(source) } else { None }
+    }
+
     /// What a manager or a watch keeps, so that the callbacks of a custom source continue.
     pub(crate) fn if_custom(self: Arc<Self>) -> Option<Arc<Self>> {
         matches!(self.location, Location::Custom(..)).then_some(self)

@@ -11,6 +11,7 @@ from gocore_etcd._internal.shared.call import Call, discard_result
 from gocore_etcd._internal.shared.events import Events
 from gocore_etcd._internal.shared.handlers import Subscription
 from gocore_etcd._internal.shared.releasable import ReleasableBase
+from gocore_etcd._internal.shared.running_work import note_closed_error
 from gocore_etcd._time import Timeout, request_timeout_ns
 
 if TYPE_CHECKING:
@@ -64,6 +65,7 @@ class PublishedBase(ReleasableBase):
         if state is lazy_imports.registry.RegistrationState.CONFLICT:
             raise ConflictError(f"{op}: conflict: {self._end_messages[0]} key={key}", op=op, key=key)
         if state is lazy_imports.registry.RegistrationState.DEREGISTERED:
+            note_closed_error(self._client._native_client(op).id)  # noqa: SLF001
             raise ClosedError(f"{op}: closed: {self._end_messages[1]} key={key}", op=op, key=key)
 
     def _set_paused(self, timeout: Timeout, *, is_paused: bool) -> Call[None]:

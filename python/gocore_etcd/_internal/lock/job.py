@@ -56,16 +56,22 @@ class RunBase(LockLikeBase):
         for work in self._work.copy():
             work.guard.mark_interrupted()
 
+    def _release(self, timeout: Timeout) -> Call[None]:
+        return self._end(None, timeout, is_block_end=False)
+
     def _fail(self, reason: str, timeout: Timeout) -> Call[None]:
-        op, native = "job.fail", self._native
-        nanos, why = request_timeout_ns(op, timeout), check_str(op, "reason", reason)
-        return Call(op, lambda: native.fail(nanos, why), discard_result, cancellable=False)
+        return self._end(check_str("job.fail", "reason", reason), timeout, is_block_end=False)
+
+    def _end(self, failure: str | None, timeout: Timeout, *, is_block_end: bool) -> Call[None]:
+        op, native = self._release_op if failure is None else "job.fail", self._native
+        nanos = request_timeout_ns(op, timeout)
+        return Call(op, lambda: native.end(nanos, failure, is_block_end), discard_result, cancellable=False)
 
     def _release_at_block_end(self, error: BaseException | None, timeout: Timeout) -> Call[None]:
         if isinstance(error, ClosedError | LostError):  # possibly from another thread
             self._note_stop_seen()
         # Only the type is stored, because the message may contain secrets.
-        return self._release(timeout) if error is None else self._fail(type(error).__name__, timeout)
+        return self._end(None if error is None else type(error).__name__, timeout, is_block_end=True)
 
 
 def once(

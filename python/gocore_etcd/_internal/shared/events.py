@@ -14,6 +14,7 @@ from typing import TYPE_CHECKING, Any, Final, Generic, TypeVar
 from gocore_etcd._errors import ClosedError, DeadlineExceededError, EtcdError, WrongContextError, from_native
 from gocore_etcd._internal.shared import dispatch
 from gocore_etcd._internal.shared.call import Call, unchanged_result
+from gocore_etcd._internal.shared.running_work import note_closed_error
 from gocore_etcd._internal.shared.threads import RLock
 from gocore_etcd._native import ErrorEvent
 from gocore_etcd._time import NANOS_PER_SECOND
@@ -179,9 +180,10 @@ class Events(EventSource[E]):
 
     def _end_error(self) -> EtcdError:
         # Later calls get the same error, but without the tracebacks of earlier ones.
-        if self._failure is not None:
-            return _copy(self._failure)
-        return ClosedError(f"{self._op}: closed: nothing follows", op=self._op)
+        failure = self._failure
+        if failure is None or isinstance(failure, ClosedError):
+            note_closed_error(None)
+        return ClosedError(f"{self._op}: closed: nothing follows", op=self._op) if failure is None else _copy(failure)
 
 
 def _copy(error: EtcdError) -> EtcdError:

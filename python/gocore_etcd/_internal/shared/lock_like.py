@@ -125,14 +125,14 @@ class LockLikeBase(LosableBase):
         """Make ``close`` wait for the current thread or task, until :meth:`_leave`. Return None if this is not held."""
         if (guard := self._native.begin_work()) is None:
             return None
-        work = Work(guard)
+        work = Work(guard, self._client._native_client(f"{self._op}.enter").id)  # noqa: SLF001
         self._client._add_work(work)  # noqa: SLF001
         self._work.append(work)
         return work
 
     def _leave(self) -> None:
         if self._work:
-            self._work.pop().guard.end()
+            self._work.pop().end()
 
     def _begin_block(self) -> None:
         if self._begin_work() is None:

@@ -9,15 +9,21 @@ import sys
 import threading
 import weakref
 from contextvars import ContextVar
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, TypeVar
 
 if TYPE_CHECKING:
     from asyncio import Task
+    from collections.abc import Callable
+    from types import CodeType, FrameType
 
     from gocore_etcd._native import WorkGuard
 
+F = TypeVar("F", bound="Callable[..., Any]")
+
 _jobs: ContextVar[tuple[weakref.ref[Work], ...]] = ContextVar("gocore_etcd_jobs", default=())
 """The jobs that the current code works for. Tasks and ``asyncio.to_thread`` inherit them."""
+
+_catching_functions: set[CodeType] = set()
 
 
 def note_stop_seen() -> None:
@@ -25,6 +31,32 @@ def note_stop_seen() -> None:
     for reference in _jobs.get():
         if (job := reference()) is not None:
             job.guard.mark_interrupted()
+
+
+def note_closed_error(client_id: int | None) -> None:
+    """Record that the current code gets a ClosedError from this client, or with None from an unknown one.
+
+    Threads do not inherit the jobs that they work for. So a thread without a job may be doing a part of any job of that
+    client, and these get no result. The main thread is nobody's helper.
+    """
+    if threading.get_ident() == threading.main_thread().ident:
+        return
+    if any((job := reference()) is not None and not job.has_ended for reference in _jobs.get()):
+        return
+    frame: FrameType | None = sys._getframe()  # noqa: SLF001
+    while frame is not None:
+        if frame.f_code in _catching_functions:
+            return
+        frame = frame.f_back
+    for job in _all_jobs.all():
+        if client_id in {None, job.client_id}:
+            job.guard.mark_interrupted()
+
+
+def catches_closed_errors(function: F) -> F:
+    """Mark a function of the library whose ClosedErrors never reach the application. Its calls cost nothing extra."""
+    _catching_functions.add(function.__code__)
+    return function
 
 
 def _current_task() -> Task[Any] | None:
@@ -36,10 +68,12 @@ def _current_task() -> Task[Any] | None:
 class Work:
     """Work that the current thread, greenlet or task begins."""
 
-    __slots__ = ("__weakref__", "_task", "_thread", "_thread_id", "guard")
+    __slots__ = ("__weakref__", "_task", "_thread", "_thread_id", "client_id", "guard", "has_ended")
 
-    def __init__(self, guard: WorkGuard) -> None:
+    def __init__(self, guard: WorkGuard, client_id: int) -> None:
         self.guard = guard
+        self.client_id = client_id
+        self.has_ended = False
         task, thread = _current_task(), threading.current_thread()
         # A task refers to the lock, and the lock to this. A cycle would delay the release of a dropped lock.
         self._task = None if task is None else weakref.ref(task)
@@ -50,6 +84,12 @@ class Work:
     def mark_as_job(self) -> None:
         """Let :func:`note_stop_seen` in the current context apply to this work, for as long as it exists."""
         _jobs.set((*(job for job in _jobs.get() if job() is not None), weakref.ref(self)))
+        _all_jobs.add(self)
+
+    def end(self) -> None:
+        """Record that it is done."""
+        self.has_ended = True
+        self.guard.end()
 
     def runs_in(self, task: Task[Any]) -> bool:
         """Whether this task has begun it."""
@@ -71,7 +111,7 @@ class Work:
 
 
 class RunningWork:
-    """The work under the locks of one client. It takes no lock, because a signal handler may close the client."""
+    """A set of work, such as that of one client. It takes no lock, because a signal handler may close the client."""
 
     def __init__(self) -> None:
         self._references: set[weakref.ref[Work]] = set()
@@ -83,3 +123,7 @@ class RunningWork:
     def all(self) -> list[Work]:
         """Return all work."""
         return [work for reference in self._references.copy() if (work := reference()) is not None]
+
+
+_all_jobs = RunningWork()
+"""The jobs of all clients."""

@@ -98,6 +98,10 @@ impl From<FieldArgument<'_>> for Field {
 }
 
 impl SetupArgument<'_> {
+    pub(super) fn sources_in_etcd(&self) -> impl Iterator<Item = &gocore_etcd_core::EtcdSource> {
+        self.source.iter().chain(&self.overlays).filter_map(|source| source.get().in_etcd())
+    }
+
     pub(super) fn into_setup(self, op: &'static str) -> Result<Setup> {
         let public = self.public_defaults.get().0.clone();
         let fields_and_class =

@@ -3,22 +3,45 @@
 //! A publisher keeps one key in etcd under a lease: a registered instance, or a key of `Kv::publish`.
 
 use std::sync::Arc;
-use std::sync::atomic::Ordering;
+use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 
 use super::{Task, address_of};
 use crate::base::error::{ErrorKind, Result};
 use crate::base::time::Deadline;
 use crate::coordination::publisher::ownership::{KeyState, Precondition};
-use crate::coordination::publisher::shared_state::LOG;
+use crate::coordination::publisher::shared_state::{LOG, PublisherState};
 use crate::coordination::publisher::spec::KeyKind;
 use crate::coordination::publisher::status::RegistrationState;
-use crate::protocol::kv_client::{Cmp, Compare, KeyValue, KvClient, Op, OpResult, Txn, WRITE_RESPONSE_TIMEOUT};
+use crate::protocol::kv_client::{
+    Cmp, Compare, KeyValue, KvClient, Op, OpResult, Txn, TxnResult, WRITE_RESPONSE_TIMEOUT,
+};
 use crate::protocol::lease_client::{Lease, LeaseEnd, LeasePurpose};
 use crate::protocol::watch::Watch;
 use crate::transport::CallKind;
 
+/// Records in the status that a write was sent, also if its future is dropped.
+struct SentOnDrop<'a> {
+    shared: &'a PublisherState,
+    generation: u64,
+    sent: AtomicBool,
+}
+
+impl Drop for SentOnDrop<'_> {
+    fn drop(&mut self) {
+        if *self.sent.get_mut() {
+            self.shared.status().set_sent(self.generation);
+        }
+    }
+}
+
 impl Task {
+    /// Sends a transaction that stores this generation of the desired state.
+    async fn commit(&self, kv_client: &KvClient, txn: Txn, kind: CallKind, generation: u64) -> Result<TxnResult> {
+        let guard = SentOnDrop { shared: &self.shared, generation, sent: AtomicBool::new(false) };
+        kv_client.commit_tracking_sent(txn, kind, &guard.sent).await
+    }
+
     /// A client whose requests must end within `timeout` from now.
     fn kv_client(&self, timeout: Duration) -> KvClient {
         self.shared.kv_client.clone().with_deadline(Deadline::after(timeout))
@@ -38,7 +61,10 @@ impl Task {
             let txn = Txn::new().when(unchanged).then(Op::delete(key)).otherwise(Op::get(key));
             let kv_client = self.kv_client(shared.kv_client.request_timeout());
             // A delayed duplicate of this request finds another revision of the key, and changes nothing.
-            let result = kv_client.commit(txn, CallKind::Repeatable).await?;
+            let result = match self.ownership.may_exist() {
+                true => self.commit(&kv_client, txn, CallKind::Repeatable, generation).await?,
+                false => kv_client.commit(txn, CallKind::Repeatable).await?,
+            };
             // If the transaction has succeeded, it has read no key.
             let found = result.results.into_iter().flat_map(OpResult::into_kvs).next();
             if std::mem::take(&mut self.caller_awaits_result)
@@ -77,7 +103,7 @@ impl Task {
             };
             let kv_client = self.kv_client(timeout);
             let txn = self.write_txn(&value, lease.id());
-            let written = kv_client.commit_tracking_sent(txn, CallKind::Write, &self.shared.was_sent).await;
+            let written = self.commit(&kv_client, txn, CallKind::Write, generation).await;
             let revision = match written {
                 Ok(result) => {
                     let found = result.results.into_iter().flat_map(OpResult::into_kvs).next();
@@ -121,7 +147,7 @@ impl Task {
             (status.last_value, status.value().clone())
         };
         // The end may have cancelled the first write.
-        let may_exist = self.ownership.may_exist() || self.shared.was_sent.load(Ordering::Relaxed);
+        let may_exist = self.ownership.may_exist() || self.shared.status().was_sent(1);
         let Some(last_value) = last_value.filter(|_| may_exist) else { return };
         // No condition: a delayed earlier write fails at its own, and a late copy of this one finds no lease.
         let txn = Txn::new().then(Op::put_under(&*self.shared.key, last_value(&value), lease.id()));
