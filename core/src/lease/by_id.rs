@@ -4,7 +4,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use crate::base::error::{Error, ErrorKind, Result};
-use crate::base::time::{Backoff, Deadline};
+use crate::base::time::Backoff;
 use crate::client::Client;
 use crate::protocol::kv_client::KvClient;
 use crate::protocol::lease_client::{LeasePurpose, Ttl, revoke_if_exists};
@@ -118,7 +118,8 @@ impl Leases {
 
     /// Renews a lease, so that its whole TTL begins again. Returns that TTL.
     ///
-    /// 1 stream with one message in each direction, no proposal.
+    /// 1 stream with one message in each direction, no proposal. Without an answer for a second, the renewal is also
+    /// sent on other streams, and the first answer counts.
     ///
     /// # Errors
     /// NotFound if the lease does not exist (any more). InvalidArgument if `id` is not above 0. DeadlineExceeded or
@@ -207,7 +208,7 @@ fn check_id(op: &'static str, id: i64) -> Result<()> {
     if id > 0 { Ok(()) } else { Err(Error::invalid(op, "id", "must be above 0")) }
 }
 
-/// Renews a lease on a separate stream, which etcd needs for this. Returns the TTL, or 0 if there is no such lease.
+/// Renews a lease. Returns the TTL, or 0 if there is no such lease.
 /// Retries until the deadline. Sets `sent` once the request may have reached a server.
 async fn renew(kv_client: &KvClient, id: i64, sent: &AtomicBool) -> Result<i64> {
     let deadline = kv_client.deadline();
@@ -216,7 +217,7 @@ async fn renew(kv_client: &KvClient, id: i64, sent: &AtomicBool) -> Result<i64> 
         let mut backoff = Backoff::new(MIN_PAUSE, MAX_PAUSE);
         loop {
             let token_version = kv_client.transport().token_version();
-            let mut error = match renew_once(kv_client, id, deadline, sent).await {
+            let mut error = match kv_client.transport().renew_lease(id, deadline, sent).await {
                 Ok(ttl) => return Ok(ttl),
                 Err(error) => error,
             };
@@ -242,18 +243,4 @@ async fn renew(kv_client: &KvClient, id: i64, sent: &AtomicBool) -> Result<i64> 
         })
     });
     renewed.map_err(|error| error.with_op(kv_client.op()).with_maybe_applied(sent.load(Ordering::Relaxed)))
-}
-
-async fn renew_once(kv_client: &KvClient, id: i64, deadline: Deadline, sent: &AtomicBool) -> Result<i64> {
-    let mut stream = kv_client.transport().keep_alive(deadline).await?;
-    sent.store(true, Ordering::Relaxed);
-    // The queue of a new stream is empty. If the stream has failed already, reading from it reports that.
-    stream.requests.try_send(id).unwrap_or_default();
-    match stream.message().await? {
-        Some(response) => Ok(response.ttl),
-        None => {
-            let ended = Error::new(ErrorKind::Unavailable, kv_client.op());
-            Err(ended.with_detail("the server ended the stream"))
-        }
-    }
 }

@@ -212,6 +212,15 @@ impl Tokens {
         self.plan_renewal(version, PARTIAL_TOKEN_LIFETIME);
     }
 
+    /// Plans the renewal of a JWT that was not replaced in time for the moment when it expires. Does nothing afterwards.
+    pub(super) fn plan_renewal_at_expiry(&self, version: TokenVersion) {
+        let token = self.current();
+        if let Some(at) = token.expires_at.filter(|_| token.version == version && !token.has_expired()) {
+            let delay = at.duration_since(SuspendAwareInstant::now());
+            self.plan.send_if_modified(|plan| plan.is_none() && plan.replace((version, delay)).is_none());
+        }
+    }
+
     /// Plans a renewal at a random time in the second half of `lifetime`, so that a fleet does not log in at once.
     fn plan_renewal(&self, version: TokenVersion, lifetime: Duration) {
         self.plan.send_if_modified(|plan| {

@@ -36,17 +36,19 @@ pub(crate) struct Method {
     pub(crate) max_response: usize,
     /// Whether the user has encoded the request, so that it is unknown what it does.
     pub(crate) is_raw: bool,
+    /// Whether it is a read that a follower passes to the leader, without noticing if another is elected meanwhile.
+    pub(crate) is_read_at_leader: bool,
 }
 
 impl Method {
     /// A method with short responses.
     const fn new(path: &'static str) -> Self {
-        Self { path, max_response: 4 << 20, is_raw: false }
+        Self { path, max_response: 4 << 20, is_raw: false, is_read_at_leader: false }
     }
 
     /// A method whose responses contain keys and values.
     const fn with_large_response(path: &'static str) -> Self {
-        Self { path, max_response: MAX_RESPONSE_BYTES, is_raw: false }
+        Self { max_response: MAX_RESPONSE_BYTES, ..Self::new(path) }
     }
 }
 
@@ -270,7 +272,8 @@ pub(crate) struct LeaseTimeToLiveRequest {
 }
 
 impl Request for LeaseTimeToLiveRequest {
-    const METHOD: Method = Method::with_large_response("/etcdserverpb.Lease/LeaseTimeToLive");
+    const METHOD: Method =
+        Method { is_read_at_leader: true, ..Method::with_large_response("/etcdserverpb.Lease/LeaseTimeToLive") };
     type Response = PbLeaseTimeToLiveResponse;
 }
 

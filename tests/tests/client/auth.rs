@@ -4,7 +4,7 @@
 use std::time::Duration;
 
 use gocore_etcd_core::{Client, ClientConfig, ErrorKind};
-use gocore_etcd_tests::{Auth, Log, Server, ServerOptions, eventually};
+use gocore_etcd_tests::{Auth, Etcd, Log, Server, ServerOptions, eventually, skip_or_fail_in_ci};
 use tokio::task::JoinSet;
 use tokio::time::{sleep, timeout};
 
@@ -13,6 +13,8 @@ use crate::fixtures::{WAIT_TIMEOUT, as_user, client_of_user, connect_with};
 const TOKEN_TTL: Duration = Duration::from_secs(2);
 /// The time without requests after which an auth token has certainly expired.
 const TOKEN_EXPIRY_WAIT: Duration = Duration::from_secs(4);
+/// Long enough for the client to plan the replacement of a JWT, and to know its end.
+const PLANNED_JWT_TTL: Duration = Duration::from_secs(18);
 const TTL: Duration = Duration::from_secs(5);
 
 #[tokio::test]
@@ -102,6 +104,21 @@ async fn a_lock_outlives_a_change_of_the_password_if_its_client_learns_the_new_o
     }
     assert!(kept.iter().all(|lock| lock.is_held()));
     assert!(!log.text().contains(NEW));
+}
+
+#[tokio::test]
+async fn on_an_old_server_a_lock_outlives_its_jwt_after_a_change_of_the_password() {
+    let etcd = match Etcd::old() {
+        Ok(etcd) => etcd,
+        Err(why) => return skip_or_fail_in_ci("renewals on an old server with JWTs", &why),
+    };
+    let auth = Auth::jwt(PLANNED_JWT_TTL);
+    let server = Server::start(ServerOptions::new().etcd(etcd).auth(auth.clone())).await;
+    let client = client_of_user(&server).await;
+    let lock = client.lock("job", PLANNED_JWT_TTL / 2).await.expect("lock");
+    server.client().await.user_change_password(auth.user.as_str(), "another").await.expect("changed");
+    // The token expires, and then the lease would.
+    assert!(timeout(PLANNED_JWT_TTL * 5 / 3, lock.lost()).await.is_err(), "{:?}", lock.loss_reason());
 }
 
 #[tokio::test]

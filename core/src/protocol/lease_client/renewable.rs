@@ -4,6 +4,7 @@
 //! 3.6.9, and the proxy does not pass the refusal on. Every lock, leadership and service registration would be lost
 //! after its TTL.
 
+use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 
 use tokio::sync::OnceCell;
@@ -58,12 +59,9 @@ async fn is_renewable(kv_client: &KvClient) -> Result<bool> {
     let id = random_id(kv_client.op())?;
     kv_client.call(&LeaseGrantRequest { ttl: TRIAL_TTL, id }, &[], CallKind::Repeatable).await?;
     let deadline = Deadline::after(TRIAL_TIMEOUT);
-    let renewal = async {
-        let mut stream = kv_client.transport().keep_alive(deadline).await?;
-        stream.requests.try_send(id).unwrap_or_default();
-        stream.message().await
-    };
-    let is_renewed = matches!(deadline.run_within(renewal).await, Ok(Ok(Some(response))) if response.ttl > 0);
+    let sent = AtomicBool::new(false);
+    let is_renewed =
+        matches!(deadline.run_within(kv_client.transport().renew_lease(id, deadline, &sent)).await, Ok(Ok(1..)));
     let revoked = kv_client.call(&LeaseRevokeRequest { id }, &[], CallKind::Repeatable).await;
     // If etcd does not answer this either, the test is inconclusive.
     if is_renewed { Ok(true) } else { revoked.map(|_| false) }

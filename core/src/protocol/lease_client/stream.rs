@@ -178,7 +178,7 @@ impl KeepAliveTask {
             if self.renewals.is_silent(now) {
                 return Ok(StreamEnd::Silent);
             }
-            if !self.renewals.has_in_flight() && stream.has_outdated_jwt() {
+            if !self.renewals.has_in_flight() && stream.has_replaced_jwt() {
                 break;
             }
             while let Some(id) = self.renewals.next_to_send(now) {

@@ -18,7 +18,8 @@ use super::overtaking::allowed_silence;
 use crate::base::time::SuspendAwareInstant;
 use crate::transport::timing::{
     COPY_PAUSE, COPY_PAUSE_ROUND_TRIPS, MAX_LOGIN_PAUSE, MAX_PROBE_TIMEOUT, MAX_SLOWNESS, MIN_LOGIN_PAUSE,
-    MIN_PROBE_TIMEOUT, QUICK_ROUND_TRIP, REQUEST_AVOIDANCE, SILENCE_TIMEOUT, STREAM_AVOIDANCE, doubled,
+    MIN_PROBE_TIMEOUT, NEW_LEADER_PREFERENCE, QUICK_ROUND_TRIP, REQUEST_AVOIDANCE, SILENCE_TIMEOUT, STREAM_AVOIDANCE,
+    doubled,
 };
 use crate::transport::token::TokenVersion;
 
@@ -34,6 +35,10 @@ pub(in crate::transport) struct Health {
     slow_download_at: Option<SuspendAwareInstant>,
     /// How many logins in a row have failed without a result, and when the next may be sent.
     failed_logins: Option<(u32, SuspendAwareInstant)>,
+    /// The raft term to which an endpoint has changed last. 0 if unknown.
+    term: u64,
+    /// The term of the last new leader, and when a response first showed it.
+    new_leader: Option<(u64, SuspendAwareInstant)>,
 }
 
 /// How well an endpoint suits a new request or stream. The lowest is the best; the fields are compared in order.
@@ -156,6 +161,21 @@ impl Health {
     pub(in crate::transport) fn may_know_token_elsewhere(&self, token: TokenVersion) -> bool {
         self.endpoints.values().any(|endpoint| endpoint.outage_token == Some(token))
             && self.healthy().any(|endpoint| ![endpoint.refused_token, endpoint.outage_token].contains(&Some(token)))
+    }
+
+    /// Records that an endpoint reports another raft term than before. The first one that a client sees is no election.
+    pub(in crate::transport) fn record_term(&mut self, term: u64, now: SuspendAwareInstant) {
+        if (1..term).contains(&std::mem::replace(&mut self.term, term)) {
+            self.new_leader = Some((term, now));
+        }
+    }
+
+    /// Whether requests prefer an endpoint with this rank, which has reported `term`, whatever the ranks of the others.
+    /// During an election the followers are silent, so they rank below a frozen leader that was not asked.
+    pub(in crate::transport) fn has_new_leader(&self, rank: Rank, term: u64, now: SuspendAwareInstant) -> bool {
+        self.new_leader.is_some_and(|(new_term, at)| term >= new_term && now < at.plus(NEW_LEADER_PREFERENCE))
+            && rank.state != HealthState::Down
+            && !rank.refuses_token
     }
 
     /// Applies the result of a probe. `jitter` is a random number in 0..1.

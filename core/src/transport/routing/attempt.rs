@@ -17,7 +17,7 @@ use crate::transport::token::TokenVersion;
 pub(in crate::transport) struct Attempt {
     /// The message to send.
     pub(in crate::transport) unsent: UnsentMessage,
-    /// Endpoints that other attempts at the same request use.
+    /// Endpoints that other attempts at the same request use, or that have not reported a new leader.
     avoid: Vec<EndpointId>,
     /// Whether to prefer the endpoint that serves the watches.
     at_stream_endpoint: bool,
@@ -38,7 +38,7 @@ pub(in crate::transport) struct AttemptTarget {
     pub(in crate::transport) connection: Connection,
     pub(in crate::transport) token: TokenVersion,
     pub(in crate::transport) has_jwt: bool,
-    /// The raft term that the client knew when the attempt began.
+    /// The raft term that the client knew when the attempt began; for a copy, the one that its endpoint had reported.
     pub(in crate::transport) term: u64,
     /// Whether it went without a token although there is a user.
     pub(in crate::transport) lacks_token: bool,
@@ -55,8 +55,8 @@ impl Attempt {
         Arc::new(Self { unsent: UnsentMessage::new(message), avoid, at_stream_endpoint, ..Self::default() })
     }
 
-    pub(in crate::transport) fn of_single_renewal() -> Arc<Self> {
-        Arc::new(Self { is_single_renewal: true, ..Self::default() })
+    pub(in crate::transport) fn of_single_renewal(avoid: Vec<EndpointId>) -> Arc<Self> {
+        Arc::new(Self { avoid, is_single_renewal: true, ..Self::default() })
     }
 
     pub(in crate::transport) fn avoid(&self) -> &[EndpointId] {

@@ -5,15 +5,17 @@
 //! many clients spread over the members.
 //!
 //! Idle connections close, except one. So that no request waits for a handshake, unary requests prefer the endpoints
-//! that have answered lately. A busy client connects to the others in the background.
+//! that have answered lately. A busy client connects to the others in the background. A client without streams keeps
+//! a random one open: the quickest would put a whole fleet on one member.
 
-use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use arc_swap::ArcSwap;
 
 use super::stream_affinity::StreamAffinity;
+use crate::base::sync::locked;
 use crate::base::time::SuspendAwareInstant;
 use crate::transport::endpoints::endpoint::{CheckReason, Endpoint};
 use crate::transport::endpoints::health::{EndpointId, HealthState, Rank};
@@ -32,6 +34,8 @@ pub(in crate::transport) struct Picker {
     turn: AtomicUsize,
     /// When the counter was last a multiple of [`BUSY_REQUESTS`], in nanoseconds.
     counted_at: AtomicU64,
+    /// The endpoint whose connection was last kept open.
+    kept_open: Mutex<Option<EndpointId>>,
     pub(in crate::transport) affinity: StreamAffinity,
 }
 
@@ -42,6 +46,7 @@ impl Picker {
             endpoints: ArcSwap::default(),
             turn: AtomicUsize::new(fastrand::usize(..1 << 16)),
             counted_at: AtomicU64::new(0),
+            kept_open: Mutex::new(None),
             affinity: StreamAffinity::default(),
         }
     }
@@ -66,7 +71,7 @@ impl Picker {
             if turn.is_multiple_of(BUSY_REQUESTS) {
                 self.connect_to_all_if_busy();
             }
-            return self.best_from(turn, avoid, false, true);
+            return self.best_from(Some(turn), avoid, false, true);
         }
         let endpoint = self.pick_stream_endpoint(avoid)?;
         self.affinity.stream_opened(endpoint.id(), class == TrafficClass::KeepAlive);
@@ -86,21 +91,20 @@ impl Picker {
     /// As [`pick`](Self::pick), but prefers the endpoint that serves the watches.
     pub(in crate::transport) fn pick_stream_endpoint(&self, avoid: &[EndpointId]) -> Option<Arc<Endpoint>> {
         // The first stream prefers a member that is in use, because the others forget a simple token.
-        let index = self.index_of_stream_endpoint();
-        self.best_from(index.unwrap_or_else(|| fastrand::usize(..1 << 16)), avoid, true, index.is_none())
+        let index = self.index_of(self.affinity.endpoint());
+        self.best_from(index, avoid, true, index.is_none())
     }
 
-    /// The endpoint whose connection an idle client keeps open: that of the streams, or else the one that answered last.
+    /// The endpoint whose connection an idle client keeps open: that of the streams, or else a random one. The choice
+    /// stays while that is among the best, because another would cost the next call a handshake or a login.
     pub(in crate::transport) fn pick_for_probe(&self) -> Option<Arc<Endpoint>> {
-        let endpoints = self.endpoints.load();
-        let answered_last =
-            || Some(endpoints.iter().enumerate().max_by_key(|(_, it)| it.unary().last_received_at())?.0);
-        self.best_from(self.index_of_stream_endpoint().or_else(answered_last)?, &[], false, false)
+        let mut kept_open = locked(&self.kept_open);
+        let index = self.index_of(self.affinity.endpoint()).or_else(|| self.index_of(*kept_open));
+        self.best_from(index, &[], false, false).inspect(|endpoint| *kept_open = Some(endpoint.id()))
     }
 
-    fn index_of_stream_endpoint(&self) -> Option<usize> {
-        let preferred = self.affinity.endpoint()?;
-        self.endpoints.load().iter().position(|endpoint| endpoint.id() == preferred)
+    fn index_of(&self, id: Option<EndpointId>) -> Option<usize> {
+        self.endpoints.load().iter().position(|endpoint| Some(endpoint.id()) == id)
     }
 
     /// How well an endpoint suits a new stream.
@@ -108,10 +112,11 @@ impl Picker {
         self.shared.health().rank(id, true, self.shared.tokens.current().version, SuspendAwareInstant::now())
     }
 
-    /// The first endpoint from index `start` on with the best rank, preferring those that are not in `avoid`.
+    /// The first endpoint from index `start` on, or else from a random one, with the best rank. Prefers those that are
+    /// not in `avoid`.
     fn best_from(
         &self,
-        start: usize,
+        start: Option<usize>,
         avoid: &[EndpointId],
         is_stream: bool,
         prefers_open: bool,
@@ -125,13 +130,11 @@ impl Picker {
         let rank = |index: usize| {
             let endpoint = endpoints.get(index)?;
             let (id, is_idle) = (endpoint.id(), prefers_open && is_idle(endpoint, now));
-            Some((
-                avoid.contains(&id),
-                health.rank(id, is_stream, token, now),
-                is_idle,
-                is_idle && stream_endpoint != Some(id),
-            ))
+            let rank = health.rank(id, is_stream, token, now);
+            let has_new_leader = !is_stream && health.has_new_leader(rank, endpoint.term(), now);
+            Some((avoid.contains(&id), !has_new_leader, rank, is_idle, is_idle && stream_endpoint != Some(id)))
         };
+        let start = start.unwrap_or_else(|| fastrand::usize(..1 << 16));
         endpoints.get(best(endpoints.len(), start, rank)?).cloned()
     }
 }

@@ -57,10 +57,13 @@ impl Router {
     /// Whether a stream was opened with a JWT that was replaced, or has expired. etcd logs a warning for each use after
     /// its end, and a stream cannot change its token.
     pub(in crate::transport) fn has_outdated_jwt(&self, attempt: &Attempt) -> bool {
-        let current = self.shared.tokens.current();
-        attempt
-            .target()
-            .is_some_and(|target| target.has_jwt && (target.token != current.version || current.has_expired()))
+        self.has_replaced_jwt(attempt)
+            || attempt.target().is_some_and(|target| target.has_jwt) && self.shared.tokens.current().has_expired()
+    }
+
+    /// Whether a stream was opened with a JWT that was replaced.
+    pub(in crate::transport) fn has_replaced_jwt(&self, attempt: &Attempt) -> bool {
+        attempt.target().is_some_and(|target| target.has_jwt && target.token != self.shared.tokens.current().version)
     }
 
     /// As [`may_try_token_elsewhere`](Self::may_try_token_elsewhere), if the next stream would go to such a member.
@@ -172,12 +175,15 @@ impl<'a> RoutedRequest<'a> {
             let (replacements, connections) = (endpoint.connection_replacements(), endpoint.connections());
             let token = self.router.shared.tokens.current();
             let connection = self.connection(&connections);
+            // A copy may go to the old leader although the client knows of the new one.
+            let term =
+                if self.attempt.avoid().is_empty() { *self.router.shared.term.borrow() } else { endpoint.term() };
             self.attempt.set_target(AttemptTarget {
                 connection: connection.clone(),
                 endpoint: Arc::clone(&endpoint),
                 token: token.version,
                 has_jwt: token.is_jwt(),
-                term: *self.router.shared.term.borrow(),
+                term,
                 lacks_token: token.header().is_none() && token.is_disabled() && needs_auth_token(self.head.uri.path()),
                 replacements,
             });

@@ -18,7 +18,7 @@ use tonic::client::Grpc;
 use tonic::{Request, Response, Status, Streaming};
 use tonic_prost::ProstCodec;
 
-use crate::base::error::{Error, ErrorKind, Result};
+use crate::base::error::{Error, Result};
 use crate::base::tasks::Tasks;
 use crate::base::time::Deadline;
 use crate::transport::endpoints::health::{EndpointId, HealthState};
@@ -32,9 +32,9 @@ use crate::transport::timing::QUICK_ROUND_TRIP;
 use crate::transport::token::TokenVersion;
 use crate::transport::wire::{LeaseKeepAliveRequest, LeaseKeepAliveResponse};
 
-const LOG: &str = "gocore_etcd_core::transport::keep_alive_stream";
+pub(super) const LOG: &str = "gocore_etcd_core::transport::keep_alive_stream";
 
-const OP: &str = "lease.keep_alive";
+pub(super) const OP: &str = "lease.keep_alive";
 
 /// How many requests are queued until the connection takes them. When the queue is full, senders wait.
 const MAX_QUEUED_REQUESTS: usize = 1024;
@@ -80,31 +80,27 @@ pub(crate) struct KeepAlive {
 }
 
 impl Transport {
-    /// Opens a keep-alive stream at the endpoint that is preferred for streams. Returns once a connection has accepted
-    /// it. It is meant for a single renewal, and may use the connection for requests.
+    /// Opens a keep-alive stream for a single renewal, which may use the connection for requests. Returns once a
+    /// connection has accepted it.
     ///
     /// # Errors
-    /// `Unavailable` if no endpoint can be reached, `DeadlineExceeded` if no connection was established in time.
+    /// `Unavailable` if no endpoint can be reached.
     ///
     /// # Cancel safety
     /// Dropping the future ends the stream.
-    pub(crate) async fn keep_alive(&self, deadline: Deadline) -> Result<KeepAlive> {
-        self.log_in(OP, deadline).await?;
-        let (accepted_tx, mut accepted_rx) = oneshot::channel();
-        let mut stream = self.new_keep_alive(Attempt::of_single_renewal(), Some(accepted_tx));
-        let accepted = async {
-            tokio::select! {
-                biased;
-                opened = stream.open() => opened,
-                _ = &mut accepted_rx => Ok(()),
-            }
-        };
-        let accepted = deadline.run_within(accepted).await;
-        accepted.unwrap_or_else(|_| Err(Error::new(ErrorKind::DeadlineExceeded, OP).with_detail("no connection")))?;
+    pub(super) async fn keep_alive(&self, attempt: Arc<Attempt>) -> Result<KeepAlive> {
+        let (accepted_tx, accepted_rx) = oneshot::channel();
+        let mut stream = self.new_keep_alive(attempt, Some(accepted_tx));
+        tokio::select! {
+            biased;
+            opened = stream.open() => opened?,
+            _ = accepted_rx => {}
+        }
         Ok(stream)
     }
 
-    /// As [`keep_alive`](Self::keep_alive), but waits only for the login. Requests are queued until there is a connection.
+    /// Opens a keep-alive stream at the endpoint that is preferred for streams. Waits only for the login: requests are
+    /// queued until there is a connection.
     ///
     /// # Errors
     /// `Unauthenticated` if etcd refuses the user.
@@ -176,9 +172,10 @@ impl KeepAlive {
         self.router.may_open_stream_elsewhere(&self.attempt)
     }
 
-    /// Whether the next renewal needs a new stream, because etcd may refuse the token of this one.
-    pub(crate) fn has_outdated_jwt(&self) -> bool {
-        self.router.has_outdated_jwt(&self.attempt)
+    /// Whether the next renewal needs a new stream, because etcd may soon refuse the token of this one. A token that has
+    /// expired without a successor is no reason: an old etcd still answers, and a new stream would need a login.
+    pub(crate) fn has_replaced_jwt(&self) -> bool {
+        self.router.has_replaced_jwt(&self.attempt)
     }
 
     /// The version of the auth token that the stream was opened with.

@@ -5,4 +5,5 @@
 pub(super) mod keep_alive_stream;
 pub(super) mod member_check;
 pub(super) mod raw_channel;
+pub(super) mod single_renewal;
 pub(super) mod watch_stream;

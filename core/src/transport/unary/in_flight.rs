@@ -6,12 +6,11 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::task::Poll;
 
-use super::retry_policy::{CallKind, MAX_ATTEMPTS};
+use super::retry_policy::MAX_ATTEMPTS;
 use crate::base::time::SuspendAwareInstant;
 use crate::transport::endpoints::endpoint::CheckReason;
-use crate::transport::endpoints::health::SlowRequest;
-use crate::transport::http2::message_body::OutgoingBody;
-use crate::transport::routing::attempt::Attempt;
+use crate::transport::endpoints::health::{EndpointId, SlowRequest};
+use crate::transport::routing::attempt::{Attempt, AttemptTarget};
 
 /// Does not use `FuturesUnordered`, which wakes its task once more for every future it found pending. For a single
 /// future, that costs one extra pass through the scheduler. With a few futures, polling all of them is cheaper than
@@ -28,16 +27,8 @@ struct InFlightAttempt<F> {
 }
 
 impl<F: Future> InFlightAttempts<'_, F> {
-    /// Starts another attempt, at an endpoint that the others do not use.
-    pub(in crate::transport) fn start(
-        &mut self,
-        message: OutgoingBody,
-        kind: CallKind,
-        send: impl FnOnce(Arc<Attempt>) -> F,
-    ) {
-        let targets = self.attempts.iter().filter_map(|attempt| attempt.attempt.target());
-        let avoid = targets.map(|target| target.endpoint.id()).collect();
-        let attempt = Attempt::new(message, avoid, kind == CallKind::ReadAtStreamEndpoint);
+    /// Starts another attempt.
+    pub(in crate::transport) fn start(&mut self, attempt: Arc<Attempt>, send: impl FnOnce(Arc<Attempt>) -> F) {
         let response = Box::pin(send(Arc::clone(&attempt)));
         self.attempts.push(InFlightAttempt { attempt, response });
     }
@@ -83,9 +74,27 @@ impl<'a, F> InFlightAttempts<'a, F> {
         self.attempts.iter().all(|attempt| attempt.attempt.is_connection_replaced())
     }
 
-    /// The raft term in which the newest attempt began. None if none is in flight.
+    pub(in crate::transport) fn is_full(&self) -> bool {
+        self.attempts.len() >= MAX_ATTEMPTS as usize
+    }
+
+    fn targets(&self) -> impl Iterator<Item = AttemptTarget> {
+        self.attempts.iter().filter_map(|attempt| attempt.attempt.target())
+    }
+
+    /// The endpoints that the attempts use.
+    pub(in crate::transport) fn endpoints(&self) -> Vec<EndpointId> {
+        self.targets().map(|target| target.endpoint.id()).collect()
+    }
+
+    /// The latest raft term for which an attempt is in flight. None if there is no attempt.
     pub(in crate::transport) fn term(&self) -> Option<u64> {
-        self.attempts.iter().filter_map(|attempt| Some(attempt.attempt.target()?.term)).max()
+        self.targets().map(|target| target.term).max()
+    }
+
+    /// Requests checks of the attempts' endpoints, to learn the raft term. A probe that etcd refuses does not show it.
+    pub(in crate::transport) fn ask_for_term(&self) {
+        self.targets().for_each(|target| target.endpoint.request_check(CheckReason::Other));
     }
 
     /// Requests a check of the newest attempt's endpoint.
@@ -123,7 +132,7 @@ impl<'a, F> InFlightAttempts<'a, F> {
     pub(in crate::transport) fn make_room(&mut self, drops_any: bool) -> u32 {
         // The newest, because the oldest is answered first if etcd is only slow.
         let index = self.attempts.iter().rposition(|attempt| drops_any || attempt.attempt.is_connection_replaced());
-        let Some(index) = index.filter(|_| self.attempts.len() >= MAX_ATTEMPTS as usize) else { return 0 };
+        let Some(index) = index.filter(|_| self.is_full()) else { return 0 };
         self.attempts.remove(index);
         if let Some(sent) = self.sent {
             sent.store(true, Ordering::Relaxed);

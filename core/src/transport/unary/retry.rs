@@ -4,7 +4,8 @@
 //! response for a second is also sent to another endpoint, and the first response is used. A write that was sent waits
 //! for its own response, because only the server knows whether it was applied. A write that may be repeated is sent to
 //! another endpoint only if that has overtaken the first: otherwise etcd is slow, and more copies would make it slower.
-//! It is also copied once for each new leader of etcd, because what a member has passed to the old one may be lost.
+//! It is also copied once for each new leader of etcd, to a member that has reported that leader, because what a member
+//! has passed to the old one may be lost. So is a read that only the leader answers.
 //! [`RetryPolicy`] decides; this file applies its decisions.
 
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -20,10 +21,12 @@ use super::retry_policy::{CallKind, MAX_ATTEMPTS, RetryDecision, RetryPolicy};
 use crate::base::error::{Error, ErrorKind, Result, printable};
 use crate::base::time::{Deadline, SuspendAwareInstant, jittered};
 use crate::transport::endpoints::endpoint::CheckReason;
+use crate::transport::endpoints::health::EndpointId;
 use crate::transport::error_class;
 use crate::transport::handle::Transport;
 use crate::transport::http2::grpc;
 use crate::transport::http2::message_body::OutgoingBody;
+use crate::transport::routing::attempt::Attempt;
 use crate::transport::routing::router;
 use crate::transport::timing::{QUICK_ROUND_TRIP, SILENCE_TIMEOUT};
 use crate::transport::token::TokenVersion;
@@ -115,6 +118,9 @@ impl Transport {
             false => call.deadline,
         };
         let needs_leader = !call.kind.is_read() && !method.is_raw;
+        let follows_leader = call.kind == CallKind::Repeatable || method.is_read_at_leader;
+        // The endpoints that the copy for a new leader avoids.
+        let mut in_old_term = None;
         loop {
             while matches!(next, RetryDecision::Start | RetryDecision::StartTwo) {
                 if call.kind == CallKind::Write && self.0.router.shared.health().holds_back_writes() {
@@ -128,7 +134,8 @@ impl Transport {
                 if !attempts.is_empty() || last_failure.is_some() {
                     self.monitor().metrics().record_retry(call.op);
                 }
-                attempts.start(message, call.kind, |attempt| {
+                let avoid = in_old_term.take().unwrap_or_else(|| attempts.endpoints());
+                attempts.start(Attempt::new(message, avoid, call.kind == CallKind::ReadAtStreamEndpoint), |attempt| {
                     router::send_unary(&self.0.router, method, needs_leader, attempt)
                 });
                 policy.on_attempt_started();
@@ -142,7 +149,7 @@ impl Transport {
                 _ => SILENCE_TIMEOUT + self.slowness(),
             };
             let wait = deadline(&attempts).remaining().map_or(wait, |left| left.min(wait));
-            let silent_in_term = silence.filter(|_| call.kind == CallKind::Repeatable).and_then(|_| attempts.term());
+            let silent_in_term = silence.filter(|_| follows_leader).and_then(|_| attempts.term());
             tokio::select! {
                 biased;
                 (attempt, result) = attempts.next_finished() => {
@@ -184,7 +191,8 @@ impl Transport {
                         }
                     }
                 }
-                () = self.wait_for_leader_after(silent_in_term) => {
+                others = self.wait_for_leader_after(silent_in_term) => {
+                    in_old_term = Some(others);
                     next = policy.on_no_response(attempts.make_room(true), true);
                 }
                 () = sleep(wait) => {
@@ -201,14 +209,18 @@ impl Transport {
                         continue;
                     }
                     let silence = *silence.get_or_insert_with(|| (SuspendAwareInstant::now().minus(wait), fastrand::f64()));
+                    if follows_leader {
+                        attempts.ask_for_term();
+                    }
                     next = self.handle_silence(call, &mut attempts, policy, silence);
                 }
             }
         }
     }
 
-    /// Returns when a response has shown a leader of a later term. Never without a term.
-    async fn wait_for_leader_after(&self, term: Option<u64>) {
+    /// Waits until a response has shown a leader of a later term; forever without a term. Returns the endpoints that
+    /// have not reported that leader.
+    pub(in crate::transport) async fn wait_for_leader_after(&self, term: Option<u64>) -> Vec<EndpointId> {
         let Some(term) = term else { return std::future::pending().await };
         let (mut terms, endpoints) = (self.0.router.shared.term.subscribe(), self.endpoints());
         // A client that closes has no tasks for checks.
@@ -218,6 +230,7 @@ impl Transport {
             _ = Box::pin(terms.wait_for(|current| *current > term)) => {}
             _ = asking, if self.0.tasks.is_closing() && !endpoints.is_empty() => {}
         }
+        endpoints.iter().filter(|endpoint| endpoint.term() <= term).map(|endpoint| endpoint.id()).collect()
     }
 
     /// Waits while writes are held back. A client that closes has no probes to wait for.
@@ -238,10 +251,6 @@ impl Transport {
         (since, jitter): (SuspendAwareInstant, f64),
     ) -> RetryDecision {
         policy.on_attempts_withdrawn(attempts.handle_no_response());
-        if call.kind == CallKind::Repeatable {
-            // A probe that etcd refuses does not show the term.
-            attempts.request_check(CheckReason::Other);
-        }
         let Some(request) = attempts.as_slow_request(since).filter(|_| call.kind.is_expensive()) else {
             let are_overtaken = attempts.are_overtaken();
             return policy.on_no_response(attempts.make_room(false), are_overtaken);

@@ -19,16 +19,20 @@ const LOG: &str = "gocore_etcd_core::transport::token_upkeep";
 
 impl Transport {
     /// Logs in at the random times that `token.rs` has planned, if the token is in use. Watches that exist need none.
+    /// Renewals of leases do not log in when their JWT expires, so this does.
     pub(in crate::transport) async fn renew_token_as_planned(self) {
         let router = &self.0.router;
         loop {
             let (version, waited) = router.shared.tokens.next_planned_renewal().await;
-            let has_requests = self.monitor().last_answer_times().last_result_time().elapsed() < waited / 2;
+            // After the expiry, the next request logs in itself.
+            let has_requests = self.monitor().last_answer_times().last_result_time().elapsed() < waited / 2
+                && !router.shared.tokens.current().has_expired();
             if (has_requests || router.picker.affinity.has_keep_alives())
                 && let Err(error) = self.refresh_token(version, Deadline::after(self.0.token_renewal_timeout)).await
             {
                 tracing::debug!(target: LOG, %error, "no new token could be obtained; the old one stays in use");
             }
+            router.shared.tokens.plan_renewal_at_expiry(version);
         }
     }
 

@@ -464,8 +464,8 @@ pub const ALL: &[Mutation] = &[
         name: "renewal-with-an-old-jwt",
         scenario: "ordinary",
         file: "protocol/lease_client/stream.rs",
-        old: "stream.has_outdated_jwt()",
-        new: "stream.has_outdated_jwt() && !MUTATED",
+        old: "stream.has_replaced_jwt()",
+        new: "stream.has_replaced_jwt() && !MUTATED",
     },
     Mutation {
         name: "renewals-cancelled",

@@ -50,6 +50,8 @@ pub(super) struct Checks {
     /// The member that has answered last, and whether another one has ever answered.
     member: AtomicU64,
     has_several_members: AtomicBool,
+    /// The raft term of the last response.
+    term: AtomicU64,
 }
 
 impl Endpoint {
@@ -68,10 +70,18 @@ impl Endpoint {
         if raft_term == 0 {
             return;
         }
+        if self.checks.term.swap(raft_term, Ordering::Relaxed) != raft_term {
+            self.shared.health().record_term(raft_term, SuspendAwareInstant::now());
+        }
         self.shared.term.send_if_modified(|term| std::mem::replace(term, raft_term) != raft_term);
         if ![0, member_id].contains(&self.checks.member.swap(member_id, Ordering::Relaxed)) {
             self.checks.has_several_members.store(true, Ordering::Relaxed);
         }
+    }
+
+    /// The raft term of its last response. 0 if unknown.
+    pub(in crate::transport) fn term(&self) -> u64 {
+        self.checks.term.load(Ordering::Relaxed)
     }
 
     /// Sends a check in the caller's task, unless another caller has. Never returns.

@@ -45,6 +45,19 @@ fn a_slow_request_alone_never_marks_an_endpoint_down() {
 }
 
 #[test]
+fn endpoints_with_a_new_leader_are_preferred_only_for_a_while() {
+    let mut health = healthy();
+    let rank = health.rank(A, false, Tokens::new(None).current().version, at(0));
+    health.record_term(2, at(0));
+    health.record_term(3, at(1000));
+    // A member that is cut off still reports the old term.
+    health.record_term(2, at(1500));
+    assert!(health.has_new_leader(rank, 3, at(3999)) && !health.has_new_leader(rank, 2, at(3999)));
+    assert!(!health.has_new_leader(rank, 3, at(4000)));
+    assert!(!health.has_new_leader(Rank { refuses_token: true, ..rank }, 3, at(2000)));
+}
+
+#[test]
 fn a_refused_connection_marks_the_endpoint_down_but_keeps_its_streams() {
     let mut health = healthy();
     health.report(A, HealthSignal::Unreachable, at(0));

@@ -71,6 +71,37 @@ async fn watches_and_keep_alives_share_an_endpoint_until_it_is_down() {
     assert_eq!(picks(&picker, TrafficClass::Watch, &[], 4), [next; 4]);
 }
 
+#[tokio::test]
+async fn a_client_without_streams_keeps_a_random_endpoint_open_until_it_is_down() {
+    let kept = |picker: &Picker| picker.pick_for_probe().unwrap().id().0;
+    let choices: std::collections::BTreeSet<_> = (0..100).map(|_| kept(&picker(3))).collect();
+    assert_eq!(choices.len(), 3);
+
+    let picker = picker(3);
+    let first = kept(&picker);
+    picks(&picker, TrafficClass::Unary, &[], 5);
+    assert!((0..20).all(|_| kept(&picker) == first));
+    picker.all()[first as usize].report(HealthSignal::Unreachable);
+    let second = kept(&picker);
+    assert!(second != first && (0..20).all(|_| kept(&picker) == second));
+}
+
+#[tokio::test]
+async fn requests_prefer_the_endpoint_that_has_reported_a_new_leader_although_it_was_silent() {
+    let picker = picker(3);
+    let all = picker.all();
+    let report = |index: usize, raft_term| {
+        all[index].record_header(&etcd_client::proto::PbResponseHeader { raft_term, ..Default::default() });
+    };
+    all[1].report(HealthSignal::RequestSilent);
+    report(1, 2);
+    assert!(!picks(&picker, TrafficClass::Unary, &[], 6).contains(&1), "the first term is no election");
+    report(1, 3);
+    assert_eq!(picks(&picker, TrafficClass::Unary, &[], 6), [1; 6]);
+    all[1].report(HealthSignal::Unreachable);
+    assert!(!picks(&picker, TrafficClass::Unary, &[], 6).contains(&1));
+}
+
 proptest! {
     #[test]
     fn the_lowest_rank_wins_and_equal_ranks_rotate(
