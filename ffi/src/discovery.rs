@@ -37,8 +37,8 @@ use crate::discovery::listing::{gocore_etcd_instance_listing, gocore_etcd_servic
 /// has died is listed until its TTL expires. An entry that cannot be read does not hide the others; the listing reports
 /// it.
 ///
-/// `timeout_ms`: 0 is the client's request timeout, which is also the maximum for each request. Cost: one request for
-/// every 1,000 entries, no proposal.
+/// `timeout_ms`: 0 is the default. Each request takes at most the client's request timeout. Cost: one request for every
+/// 1,000 entries, no proposal.
 ///
 /// Ownership: the caller frees `*instances` and `*err`. Threads: any; blocks. Errors: INVALID_ARGUMENT; UNAVAILABLE,
 /// DEADLINE_EXCEEDED if etcd is unavailable; PERMISSION_DENIED; CLOSED. Since 0.2.
@@ -113,8 +113,8 @@ pub extern "C" fn gocore_etcd_discovery_discover_async(
 /// entry cannot be read; gocore_etcd_discovery_discover reports what is wrong with it.
 ///
 /// This reads the entries of all services, so it is meant for operators and tools, not for frequent calls.
-/// `timeout_ms`: 0 is the client's request timeout, which is also the maximum for each request. Cost: one request for
-/// every 1,000 entries, no proposal.
+/// `timeout_ms`: 0 is the default. Each request takes at most the client's request timeout. Cost: one request for every
+/// 1,000 entries, no proposal.
 ///
 /// Ownership: the caller frees `*services` and `*err`. Threads: any; blocks. Errors: those of
 /// gocore_etcd_discovery_discover. Since 0.2.

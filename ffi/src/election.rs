@@ -106,7 +106,7 @@ impl Candidate {
 /// `key` is below the client's prefix. Surrounding slashes are trimmed, inner ones kept: "jobs" and "jobs/1" are two
 /// elections. `identity` is what observers see of this candidate once it leads: any string that is not blank, at most 1
 /// MiB. `options` may be NULL. `timeout_ms`: 0 and GOCORE_ETCD_WAIT_FOREVER mean no timeout for waiting; each single
-/// request still has the client's request timeout. `cancel` may be NULL. After a timeout or cancellation, the call
+/// request takes at most the client's request timeout. `cancel` may be NULL. After a timeout or cancellation, the call
 /// leaves the queue in the background.
 ///
 /// Ownership: the caller frees `*leadership` and `*err`. Threads: any; blocks. Candidates of one process compete like
@@ -139,7 +139,7 @@ pub extern "C" fn gocore_etcd_election_campaign(
 ///
 /// Returns GOCORE_ETCD_STATUS_NOT_ACQUIRED if another client leads or campaigns. This is not an error: `*err` and
 /// `*leadership` stay NULL. `key`, `identity` and `options` are those of gocore_etcd_election_campaign. `timeout_ms`: 0
-/// is the client's request timeout for each request.
+/// is the default. Each request takes at most the client's request timeout.
 ///
 /// Ownership: the caller frees `*leadership` and `*err`. Threads: any; blocks for a few requests, but does not wait for
 /// other leaders. Errors: INVALID_ARGUMENT; UNAVAILABLE, DEADLINE_EXCEEDED if etcd is unavailable; CLOSED. Since 0.1.
@@ -170,7 +170,7 @@ pub extern "C" fn gocore_etcd_election_try_campaign(
 /// Returns the current leader of `key`. `*leader` is the leader, or NULL if there is no leader, which is
 /// GOCORE_ETCD_STATUS_OK too. The caller need not be a candidate.
 ///
-/// `timeout_ms`: 0 is the client's request timeout, which is also the maximum. Cost: one request, no proposal.
+/// `timeout_ms`: at most the client's request timeout, which 0 selects. Cost: one request, no proposal.
 ///
 /// Ownership: the caller frees `*leader` and `*err`. Threads: any; blocks. Errors: INVALID_ARGUMENT; MALFORMED, with
 /// the key, if the leader's identity is not UTF-8, because other programs may write any bytes; UNAVAILABLE,

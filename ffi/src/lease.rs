@@ -61,8 +61,8 @@ pub(crate) fn grant(op: &'static str, client: &ClientShared, ttl_ms: i64) -> Res
 ///
 /// `ttl_ms`: how long the lease and its keys remain after this process has died or lost its network connection. Values
 /// below 1 s are raised to 1 s, and fractions are rounded up. The server may grant a longer TTL, which then applies.
-/// There is no default. `timeout_ms`: 0 is the client's request timeout, which is also the maximum. Cost: one request,
-/// one proposal; then one message every third of the TTL.
+/// There is no default. `timeout_ms`: at most the client's request timeout, which 0 selects. Cost: one request, one
+/// proposal; then one message every third of the TTL.
 ///
 /// Ownership: the caller frees `*lease` and `*err`. Threads: any; blocks for one request. Errors: INVALID_ARGUMENT,
 /// also for a `ttl_ms` of 0; UNAVAILABLE, DEADLINE_EXCEEDED if etcd is unavailable: a lease that may have been granted
@@ -136,7 +136,7 @@ pub extern "C" fn gocore_etcd_lease_wait_lost(
 /// Revokes the lease, which deletes its keys. Idempotent: later calls return the result of the first. The handle must
 /// still be freed.
 ///
-/// `timeout_ms`: 0 is the client's request timeout, which is also the maximum.
+/// `timeout_ms`: at most the client's request timeout, which 0 selects.
 ///
 /// Ownership: borrows `lease`; the caller frees `*err`. Threads: any; blocks for one request. Errors: INVALID_ARGUMENT;
 /// DEADLINE_EXCEEDED if etcd is unavailable: the lease then expires after its TTL. It is not an error if the lease had

@@ -115,8 +115,9 @@ impl LockRequest {
 /// Waits for the lock `key` and acquires it, in order of arrival. `*lock` is the held lock, or NULL on failure.
 ///
 /// `key` is below the client's prefix. Surrounding slashes are trimmed, inner ones kept. `options` may be NULL.
-/// `timeout_ms`: 0 and GOCORE_ETCD_WAIT_FOREVER mean no timeout for waiting; each single request still has the client's
-/// request timeout. `cancel` may be NULL. After a timeout or cancellation, the call leaves the queue in the background.
+/// `timeout_ms`: 0 and GOCORE_ETCD_WAIT_FOREVER mean no timeout for waiting; each single request takes at most the
+/// client's request timeout. `cancel` may be NULL. After a timeout or cancellation, the call leaves the queue in the
+/// background.
 ///
 /// Ownership: the caller frees `*lock` and `*err`. Threads: any; blocks. Threads of one process exclude each other as
 /// machines do. Errors: INVALID_ARGUMENT; DEADLINE_EXCEEDED; CANCELLED; LOST if the session expired while waiting, and
@@ -145,8 +146,8 @@ pub extern "C" fn gocore_etcd_lock_acquire(
 
 /// Acquires the lock `key` if that needs no waiting. Never delays a waiter.
 ///
-/// Returns GOCORE_ETCD_STATUS_NOT_ACQUIRED otherwise. This is not an error: `*err` and `*lock` stay NULL.
-/// `options` may be NULL. `timeout_ms`: 0 is the client's request timeout for each request.
+/// Returns GOCORE_ETCD_STATUS_NOT_ACQUIRED otherwise. This is not an error: `*err` and `*lock` stay NULL. `options` may
+/// be NULL. `timeout_ms`: 0 is the default. Each request takes at most the client's request timeout.
 ///
 /// Ownership: the caller frees `*lock` and `*err`. Threads: any; blocks for a few requests, but does not wait for other
 /// owners. Errors: INVALID_ARGUMENT; UNAVAILABLE, DEADLINE_EXCEEDED if etcd is unavailable; CLOSED. Since 0.1.
@@ -243,7 +244,7 @@ pub extern "C" fn gocore_etcd_lock_wait_lost(
 /// Releases the lock. It counts as not held as soon as the call begins. Idempotent: a second call returns the result of
 /// the first. The handle must still be freed.
 ///
-/// `timeout_ms`: 0 is the client's request timeout, which is also the maximum.
+/// `timeout_ms`: at most the client's request timeout, which 0 selects.
 ///
 /// Ownership: borrows `lock`; the caller frees `*err`. Threads: any; blocks for one request. Errors: INVALID_ARGUMENT;
 /// LOST if it had been lost before; UNAVAILABLE or DEADLINE_EXCEEDED if etcd is unavailable: the lock is then released

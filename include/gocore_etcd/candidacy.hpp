@@ -62,7 +62,8 @@ public:
     {
         return detail::adopt<Leadership>(gocore_etcd_candidacy_leadership(handle_.get()));
     }
-    /// Ends the candidacy: releases the leadership, or leaves the queue. False on an error.
+    /// Ends the candidacy: releases the leadership, or leaves the queue. False on an error. It takes at most the
+    /// client's request timeout.
     bool resign(Timeout timeout, Error &error) const noexcept
     {
         return gocore_etcd_candidacy_resign(handle_.get(), timeout.for_request(), detail::ErrorOut(error)) ==

@@ -106,6 +106,7 @@ public:
         return detail::parse_args(handle_.get(), argc, argv, flags, error);
     }
     /// Reads the configuration from all sources and applies it. False on an error; then the active configuration stays.
+    /// Each request takes at most the client's request timeout.
     bool read(Timeout timeout, Error &error) const noexcept
     {
         return gocore_etcd_config_manager_read(handle_.get(), timeout.for_request(), detail::ErrorOut(error)) ==
@@ -120,8 +121,9 @@ public:
                                                          detail::ErrorOut(error));
         });
     }
-    /// Changes one value of the base, after validating the result, and applies it: `set("server.port", 8080)`. This also
-    /// repairs a stored value that is refused. False on an error; see gocore_etcd_config_manager_set.
+    /// Changes one value of the base, after validating the result, and applies it: `set("server.port", 8080)`. This
+    /// also repairs a stored value that is refused. False on an error; see gocore_etcd_config_manager_set. Each request
+    /// takes at most the client's request timeout.
     bool set(const std::string &path, const ConfigValue &value, const ConfigSetOptions &options, Error &error) const noexcept
     {
         return detail::check_assignment(path, value.to_json(), options, error) &&
@@ -140,7 +142,8 @@ public:
                        options.timeout.for_request(), callback..., detail::ErrorOut(error));
                });
     }
-    /// Removes one value from the base, so that its default applies. Otherwise as set.
+    /// Removes one value from the base, so that its default applies. Otherwise as set. Each request takes at most the
+    /// client's request timeout.
     bool unset(const std::string &path, const ConfigSetOptions &options, Error &error) const noexcept
     {
         return detail::check_assignment(path, {}, options, error) &&
@@ -160,6 +163,7 @@ public:
                });
     }
     /// Stores a whole configuration in the base and applies it. False on an error; then the active configuration stays.
+    /// Each request takes at most the client's request timeout.
     bool write(const std::string &json, Timeout timeout, Error &error) const noexcept
     {
         const char *document = detail::c_json(json, error);
@@ -180,7 +184,8 @@ public:
     /// Changes the newest configuration: `change(std::string_view json)` returns the whole new one as a string, or an
     /// empty string to change nothing. It runs again if another client has changed one of the same values meanwhile.
     /// False on an error. If `change` throws, nothing is changed: the error is INVALID_ARGUMENT with the exception's
-    /// message, and the overload without an Error rethrows the exception.
+    /// message, and the overload without an Error rethrows the exception. Each request takes at most the client's
+    /// request timeout.
     template <typename Change> bool update(Change &&change, Timeout timeout, Error &error) const noexcept
     {
         using UpdateCallback = detail::UpdateCallback<Change &>;
@@ -213,7 +218,8 @@ public:
         });
     }
     /// Reads the configuration and then watches all its sources. False on an error. If the base cannot be reached, it
-    /// is watched anyway; without a timeout, this waits for it.
+    /// is watched anyway; without a timeout, this waits for it. Each request takes at most the client's request
+    /// timeout.
     bool start_watch(Timeout timeout, Error &error) const noexcept
     {
         return gocore_etcd_config_manager_start_watch(handle_.get(), timeout.for_request(), detail::ErrorOut(error)) ==

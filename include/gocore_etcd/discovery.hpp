@@ -21,7 +21,8 @@ inline const char *c_service_name(const std::string &name, Error &error) noexcep
 /// The functions of Client for discovery.
 template <typename Client> class WithDiscovery {
 public:
-    /// Returns the current instances of a service. None if it has no instances, and on an error.
+    /// Returns the current instances of a service. None if it has no instances, and on an error. Each request takes at
+    /// most the client's request timeout.
     Instances discover(const std::string &name, Timeout timeout, Error &error) const noexcept
     {
         const char *text = detail::c_service_name(name, error);
@@ -50,7 +51,7 @@ public:
                    std::forward<Handler>(handler), error, start);
     }
     /// Returns the names of all services, sorted. This reads the entries of all services, so it is meant for operators
-    /// and tools.
+    /// and tools. Each request takes at most the client's request timeout.
     std::vector<std::string> services(Timeout timeout, Error &error) const noexcept
     {
         return detail::catch_oom(error, [&] {

@@ -81,7 +81,8 @@ template <typename Start, typename Stop> struct Work {
 /// blank.
 template <typename Client> class WithElections {
 public:
-    /// Campaigns for the leadership of a key and waits until it leads. Empty on an error.
+    /// Campaigns for the leadership of a key and waits until it leads. Empty on an error. Each request takes at most
+    /// the client's request timeout.
     [[nodiscard]] std::optional<Leadership> campaign(const std::string &key, const std::string &identity,
                                                      const ElectionOptions &options, Error &error) const noexcept
     {
@@ -96,7 +97,8 @@ public:
                                       &leadership, detail::ErrorOut(error));
         return detail::adopt<Leadership>(leadership);
     }
-    /// Takes the leadership if it has no leader and no candidate. Empty if it has either, and on an error.
+    /// Takes the leadership if it has no leader and no candidate. Empty if it has either, and on an error. Each request
+    /// takes at most the client's request timeout.
     [[nodiscard]] std::optional<Leadership> try_campaign(const std::string &key, const std::string &identity,
                                                          const ElectionOptions &options, Error &error) const noexcept
     {
@@ -187,7 +189,8 @@ public:
             return Subscription(run);
         });
     }
-    /// Returns the current leader of a key. Empty if there is no leader, and on an error.
+    /// Returns the current leader of a key. Empty if there is no leader, and on an error. It takes at most the client's
+    /// request timeout.
     std::optional<Leader> leader(const std::string &key, Timeout timeout, Error &error) const noexcept
     {
         const char *name = detail::c_election_key(key, error);

@@ -43,14 +43,15 @@ public:
             return std::string(detail::view(text));
         });
     }
-    /// Changes the identity that others see. The leadership and its fencing token stay the same. False on an error.
+    /// Changes the identity that others see. The leadership and its fencing token stay the same. False on an error. It
+    /// takes at most the client's request timeout.
     bool proclaim(const std::string &identity, Timeout timeout, Error &error) const noexcept
     {
         const char *text = detail::c_string(identity, "invalid argument: identity: must not contain NUL", error);
         return text != nullptr && gocore_etcd_leadership_proclaim(handle_.get(), text, timeout.for_request(),
                                                                   detail::ErrorOut(error)) == GOCORE_ETCD_STATUS_OK;
     }
-    /// Releases the leadership. False on an error.
+    /// Releases the leadership. False on an error. It takes at most the client's request timeout.
     bool resign(Timeout timeout, Error &error) const noexcept
     {
         return gocore_etcd_leadership_resign(handle_.get(), timeout.for_request(), detail::ErrorOut(error)) ==
@@ -73,7 +74,8 @@ public:
         });
     }
     /// Returns the current leader of this election, which may be this or another candidate. It also works after the
-    /// leadership has ended. Empty if there is no leader, and on an error.
+    /// leadership has ended. Empty if there is no leader, and on an error. It takes at most the client's request
+    /// timeout.
     std::optional<Leader> leader(Timeout timeout, Error &error) const noexcept
     {
         gocore_etcd_leader *leader = nullptr;

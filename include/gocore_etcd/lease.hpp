@@ -24,7 +24,7 @@ public:
     /// Whether the lease is alive. This is a wait-free read. Once false, it stays false, and the keys are deleted soon.
     bool is_alive() const noexcept { return gocore_etcd_lease_is_alive(handle_.get()); }
 
-    /// Revokes the lease, which deletes its keys. False on an error.
+    /// Revokes the lease, which deletes its keys. False on an error. It takes at most the client's request timeout.
     bool release(Timeout timeout, Error &error) const noexcept
     {
         return gocore_etcd_lease_release(handle_.get(), timeout.for_request(), detail::ErrorOut(error)) ==
@@ -60,7 +60,8 @@ public:
 /// a longer TTL, which then applies. There is no default.
 template <typename Client> class WithLeases {
 public:
-    /// Grants a lease and keeps it alive until it is released. Empty on an error.
+    /// Grants a lease and keeps it alive until it is released. Empty on an error. It takes at most the client's request
+    /// timeout.
     [[nodiscard]] std::optional<Lease> lease(Duration ttl, Timeout timeout, Error &error) const noexcept
     {
         gocore_etcd_lease *lease = nullptr;

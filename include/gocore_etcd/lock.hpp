@@ -47,7 +47,7 @@ public:
     /// How long it stays held if etcd confirms no further renewal. Zero once it is no longer held.
     Milliseconds remaining() const noexcept { return Milliseconds(gocore_etcd_lock_remaining(handle_.get())); }
 
-    /// Releases the lock. False on an error.
+    /// Releases the lock. False on an error. It takes at most the client's request timeout.
     bool unlock(Timeout timeout, Error &error) const noexcept
     {
         return gocore_etcd_lock_unlock(handle_.get(), timeout.for_request(), detail::ErrorOut(error)) ==
@@ -115,7 +115,7 @@ inline const char *c_lock_name(const std::string &key, Error &error) noexcept
 /// The functions of Client for locks.
 template <typename Client> class WithLocks {
 public:
-    /// Waits for a lock and acquires it. Empty on an error.
+    /// Waits for a lock and acquires it. Empty on an error. Each request takes at most the client's request timeout.
     [[nodiscard]] std::optional<Lock> lock(const std::string &key, const LockOptions &options,
                                            Error &error) const noexcept
     {
@@ -129,7 +129,8 @@ public:
         return detail::adopt<Lock>(lock);
     }
     /// Acquires a lock if that needs no waiting. Empty otherwise, and on an error. Keep the result, as in
-    /// `if (auto lock = client.try_lock(key))`: a temporary unlocks before the body of the `if` runs.
+    /// `if (auto lock = client.try_lock(key))`: a temporary unlocks before the body of the `if` runs. Each request
+    /// takes at most the client's request timeout.
     [[nodiscard]] std::optional<Lock> try_lock(const std::string &key, const LockOptions &options,
                                                Error &error) const noexcept
     {

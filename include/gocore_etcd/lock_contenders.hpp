@@ -79,7 +79,7 @@ std::vector<Contender> contenders_of(const gocore_etcd_contender_listing *listin
 template <typename Client> class WithContenders {
 public:
     /// Lists who holds the lock `name` or leads the election `name`, and who waits, in order of arrival. If both exist,
-    /// the contenders of the lock come first.
+    /// the contenders of the lock come first. Each request takes at most the client's request timeout.
     std::vector<Contender> contenders(const std::string &name, Timeout timeout, Error &error) const noexcept
     {
         const char *text = detail::c_name(name, error);

@@ -41,7 +41,8 @@ public:
     const Lock &lock() const noexcept { return lock_; }
 
     /// Records that the run has succeeded, and releases the lock. False on an error. Of several calls of finish and
-    /// fail, the first one counts. After a timeout, the result is written in the background while the lock is held.
+    /// fail, the first one counts. After a timeout, the result is written in the background while the lock is held. A
+    /// long timeout, or `wait_forever`, outlasts an outage until the lock is lost.
     bool finish(Timeout timeout, Error &error) const noexcept { return end(nullptr, timeout, error); }
     /// Records that the run has failed, and releases the lock. False on an error.
     bool fail(const std::string &reason, Timeout timeout, Error &error) const noexcept
@@ -177,7 +178,7 @@ std::vector<Job> jobs_of(const gocore_etcd_job_listing *listing)
 template <typename Client> class WithJobs {
 public:
     /// Starts the job `name` if no host has started it in this period. Empty if one has, while an earlier run or
-    /// another client holds the lock `name`, and on an error.
+    /// another client holds the lock `name`, and on an error. It takes at most the client's request timeout.
     [[nodiscard]] std::optional<JobRun> once(const std::string &name, const OnceOptions &options,
                                           Error &error) const noexcept
     {
@@ -204,7 +205,7 @@ public:
                                               detail::ErrorOut(error));
         });
     }
-    /// The last run of each job, sorted by name.
+    /// The last run of each job, sorted by name. Each request takes at most the client's request timeout.
     std::vector<Job> jobs(Timeout timeout, Error &error) const noexcept
     {
         gocore_etcd_job_listing *listing = nullptr;

@@ -31,7 +31,7 @@ public:
     }
 
     /// Changes the value, which has at most 1 MiB. False on an error. After DEADLINE_EXCEEDED the change is kept and
-    /// written as soon as etcd answers.
+    /// written as soon as etcd answers. It takes at most the client's request timeout.
     bool update(std::string_view value, Timeout timeout, Error &error) const noexcept
     {
         return gocore_etcd_publication_update(handle_.get(), value.data(), value.size(), timeout.for_request(),
@@ -48,7 +48,8 @@ public:
                                                         callback..., detail::ErrorOut(error));
         });
     }
-    /// Deletes the key until resume, and keeps its lease. False on an error.
+    /// Deletes the key until resume, and keeps its lease. False on an error. It takes at most the client's request
+    /// timeout.
     bool pause(Timeout timeout, Error &error) const noexcept
     {
         return gocore_etcd_publication_pause(handle_.get(), timeout.for_request(),
@@ -63,7 +64,8 @@ public:
                                                        callback..., detail::ErrorOut(error));
         });
     }
-    /// Ends the effect of pause. False on an error: CONFLICT if another process has written the key meanwhile.
+    /// Ends the effect of pause. False on an error: CONFLICT if another process has written the key meanwhile. It takes
+    /// at most the client's request timeout.
     bool resume(Timeout timeout, Error &error) const noexcept
     {
         return gocore_etcd_publication_resume(handle_.get(), timeout.for_request(),
@@ -78,7 +80,8 @@ public:
                                                         callback..., detail::ErrorOut(error));
         });
     }
-    /// Removes the key. False on an error. A later call returns the result of the first.
+    /// Removes the key. False on an error. A later call returns the result of the first. It takes at most the client's
+    /// request timeout.
     bool unpublish(Timeout timeout, Error &error) const noexcept
     {
         return gocore_etcd_publication_unpublish(handle_.get(), timeout.for_request(),

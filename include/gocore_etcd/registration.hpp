@@ -104,7 +104,7 @@ public:
         });
     }
     /// Changes the address or metadata of the instance. False on an error. After DEADLINE_EXCEEDED the change is kept
-    /// and written as soon as etcd answers.
+    /// and written as soon as etcd answers. It takes at most the client's request timeout.
     bool update(const DescriptorUpdate &change, Timeout timeout, Error &error) const noexcept
     {
         return detail::catch_oom(error, [&] {
@@ -129,7 +129,7 @@ public:
     }
     /// Takes the instance out of other clients' lists, and keeps the registration: for draining before a shutdown, or
     /// while the program cannot serve. False on an error. After DEADLINE_EXCEEDED the instance is removed as soon as
-    /// etcd answers.
+    /// etcd answers. It takes at most the client's request timeout.
     bool pause(Timeout timeout, Error &error) const noexcept
     {
         return gocore_etcd_registration_pause(handle_.get(), timeout.for_request(), detail::ErrorOut(error)) ==
@@ -143,7 +143,8 @@ public:
                                                         detail::ErrorOut(error));
         });
     }
-    /// Ends the effect of pause. False on an error: CONFLICT if another process has registered the id meanwhile.
+    /// Ends the effect of pause. False on an error: CONFLICT if another process has registered the id meanwhile. It
+    /// takes at most the client's request timeout.
     bool resume(Timeout timeout, Error &error) const noexcept
     {
         return gocore_etcd_registration_resume(handle_.get(), timeout.for_request(), detail::ErrorOut(error)) ==
@@ -157,7 +158,8 @@ public:
                                                          detail::ErrorOut(error));
         });
     }
-    /// Removes the instance from etcd. False on an error. A later call returns the result of the first.
+    /// Removes the instance from etcd. False on an error. A later call returns the result of the first. It takes at
+    /// most the client's request timeout.
     bool deregister(Timeout timeout, Error &error) const noexcept
     {
         return gocore_etcd_registration_deregister(handle_.get(), timeout.for_request(), detail::ErrorOut(error)) ==

@@ -66,6 +66,8 @@ class Candidacy(CandidacyBase, Releasable):
 
         It no longer leads as soon as the call starts.
 
+        The call takes at most the client's ``request_timeout``, also with a longer ``timeout``.
+
         Raises:
             UnavailableError: it led and etcd is unavailable. The leadership is then released in the background, and
                 another call waits for that.

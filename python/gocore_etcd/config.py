@@ -176,8 +176,8 @@ class Manager(ManagerBase[T]):
         error, unless a watch will report its changes.
 
         Args:
-            timeout: how long the call may take in total, in seconds; by default only the timeouts of the sources'
-                requests apply.
+            timeout: how long the call may take in total, in seconds; no limit by default. Each request to etcd takes at
+                most the client's ``request_timeout``, unless its source has a ``timeout``.
 
         Raises:
             MalformedError: a source cannot be read (the error names the position), or the settings were refused. The
@@ -208,8 +208,8 @@ class Manager(ManagerBase[T]):
                 index after the last item of a list adds one.
             value: anything that settings can hold. It replaces what the base has there, also a whole dict or list.
             message: what a base with ``history`` records with the version, at most 1,024 bytes. Others refuse it.
-            timeout: how long the call may take in total, in seconds; by default only the timeouts of the sources'
-                requests apply.
+            timeout: how long the call may take in total, in seconds; no limit by default. Each request to etcd takes at
+                most the client's ``request_timeout``, unless its source has a ``timeout``.
 
         Raises:
             InvalidArgumentError: the result was refused, or the path leads into a scalar or beyond the end of a list.
@@ -225,6 +225,8 @@ class Manager(ManagerBase[T]):
 
         A setting that the base does not have is left as it is. An entry that the default of a class's dict has stays,
         with a warning; so it does when :meth:`set` replaces the dict.
+
+        As in :meth:`set`, each request to etcd takes at most the client's ``request_timeout``.
 
         Raises:
             NotFoundError: neither the base nor the active settings have this path.
@@ -244,8 +246,8 @@ class Manager(ManagerBase[T]):
 
         Args:
             settings: the complete settings, for example a changed copy of the result of :meth:`get`.
-            timeout: how long the call may take in total, in seconds; by default only the timeouts of the sources'
-                requests apply.
+            timeout: how long the call may take in total, in seconds; no limit by default. Each request to etcd takes at
+                most the client's ``request_timeout``, unless its source has a ``timeout``.
 
         Raises:
             ConflictError: another client has changed the same value since it was read, or the settings have a value
@@ -285,8 +287,8 @@ class Manager(ManagerBase[T]):
         Args:
             change: a plain function that returns the new settings, or changes its argument and returns None. It may be
                 called several times.
-            timeout: how long the call may take in total, in seconds; by default only the timeouts of the sources'
-                requests apply.
+            timeout: how long the call may take in total, in seconds; no limit by default. Each request to etcd takes at
+                most the client's ``request_timeout``, unless its source has a ``timeout``.
 
         Raises:
             EtcdError: those of :meth:`read` and :meth:`write`, except ConflictError.
@@ -301,8 +303,9 @@ class Manager(ManagerBase[T]):
         deleted, its values no longer apply. A second call starts the watch again.
 
         Args:
-            timeout: how long the call may take in total, in seconds; by default only the timeouts of the sources'
-                requests apply. With None, it waits until the base can be read.
+            timeout: how long the call may take in total, in seconds; no limit by default. Each request to etcd takes at
+                most the client's ``request_timeout``, unless its source has a ``timeout``. With None, it waits until
+                the base can be read.
 
         Raises:
             UnsupportedError: no source can be watched.

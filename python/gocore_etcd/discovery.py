@@ -71,7 +71,7 @@ class WithDiscovery(ClientBase):
         Args:
             name: the name of the service. ``shop`` and ``shop/cart`` are two services, and neither lists the instances
                 of the other.
-            timeout: seconds, retries included; by default the client's ``request_timeout``.
+            timeout: seconds. Each request takes at most the client's ``request_timeout``, also if this is longer.
 
         A service without instances is not an error; the list is empty. An instance whose process has died is listed
         until its TTL expires. Entries that cannot be read do not hide the readable ones; they are in the list's
@@ -88,7 +88,7 @@ class WithDiscovery(ClientBase):
         True
 
         Args:
-            timeout: seconds, retries included; by default the client's ``request_timeout``.
+            timeout: seconds. Each request takes at most the client's ``request_timeout``, also if this is longer.
 
         """
         return run_sync(calls.services(self, timeout))

@@ -52,6 +52,8 @@ class Leadership(calls.LeadershipBase, LockLike):
         ...     client.leader("scheduler").identity
         '10.0.0.7:9090'
 
+        The call takes at most the client's ``request_timeout``, also with a longer ``timeout``.
+
         Raises:
             InvalidArgumentError: for ``identity``, as for :meth:`Client.campaign`.
             LostError: this leadership is no longer held.
@@ -66,6 +68,8 @@ class Leadership(calls.LeadershipBase, LockLike):
 
         The leadership counts as not held as soon as the call starts.
 
+        The call takes at most the client's ``request_timeout``, also with a longer ``timeout``.
+
         Raises:
             LostError: the leadership had been lost before.
             UnavailableError: etcd is unavailable. The leadership is then released in the background, and another call
@@ -75,7 +79,10 @@ class Leadership(calls.LeadershipBase, LockLike):
         run_sync(self._release(timeout))
 
     def leader(self, *, timeout: Timeout = DEFAULT) -> Leader | None:
-        """Return the current leader of this key, which may be another candidate. See :meth:`Client.leader`."""
+        """Return the current leader of this key, which may be another candidate. See :meth:`Client.leader`.
+
+        The call takes at most the client's ``request_timeout``, also with a longer ``timeout``.
+        """
         return run_sync(self._leader(timeout))
 
     @overload
@@ -104,8 +111,8 @@ class WithElections(ClientBase):
             ttl: how long after this process dies or loses its network the next candidate can lead, in seconds. 0 is the
                 default of 15 s; anything else is rounded up to whole seconds, and the TTL that etcd grants applies.
             timeout: how long to wait for other leaders, in seconds; no timeout by default. 0 means a single attempt,
-                which has the client's ``request_timeout`` and delays no other candidate. Each single request also has
-                that timeout. (To campaign without waiting, see :meth:`candidacy`.)
+                which has the client's ``request_timeout`` and delays no other candidate. Each single request takes at
+                most the client's ``request_timeout``. (To campaign without waiting, see :meth:`candidacy`.)
 
         Raises:
             InvalidArgumentError: for ``key``, ``identity`` or ``ttl``. Nothing was sent.
@@ -180,7 +187,7 @@ class WithElections(ClientBase):
 
         Args:
             key: as in :meth:`campaign`.
-            timeout: seconds; by default the client's ``request_timeout``.
+            timeout: seconds, retries included; at most the client's ``request_timeout``, which is the default.
 
         Raises:
             MalformedError: the leader's identity is not UTF-8.

@@ -95,5 +95,8 @@ class WithJobs(ClientBase):
         return run_sync(calls.once(self, Run, name, every=every, due=due, ttl=ttl, retry=retry, timeout=timeout))
 
     def jobs(self, *, timeout: Timeout = DEFAULT) -> list[Job]:
-        """Return the last run of each job, sorted by name. A record that cannot be read is logged and left out."""
+        """Return the last run of each job, sorted by name. A record that cannot be read is logged and left out.
+
+        Each request takes at most the client's ``request_timeout``, whatever ``timeout`` is.
+        """
         return run_sync(calls.jobs(self, timeout))

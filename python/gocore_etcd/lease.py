@@ -29,10 +29,10 @@ class Lease(calls.LeaseBase, Losable):
         """Revoke the lease, which deletes its keys. No effect after it was released or lost.
 
         Args:
-            timeout: seconds, retries included; by default, and at most, the client's ``request_timeout``.
+            timeout: seconds, retries included; at most the client's ``request_timeout``, which is the default.
 
         Raises:
-            DeadlineExceededError: etcd is unavailable. The lease ends with its TTL.
+            DeadlineExceededError: etcd is unavailable, or denies it. The lease ends with its TTL.
 
         """
         run_sync(self._release(timeout))
@@ -57,7 +57,7 @@ class WithLeases(ClientBase):
         Args:
             ttl: how long the lease and its keys remain after this process has died or lost its network, in seconds.
                 Values below 1 are raised to 1, and fractions are rounded up.
-            timeout: seconds, retries included; by default the client's ``request_timeout``.
+            timeout: seconds, retries included; at most the client's ``request_timeout``, which is the default.
 
         Raises:
             InvalidArgumentError: for ``ttl``, also if it is 0. Nothing was sent.

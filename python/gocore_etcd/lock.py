@@ -29,6 +29,8 @@ class Lock(calls.LockBase, LockLike):
     def unlock(self, *, timeout: Timeout = DEFAULT) -> None:
         """Release the lock. It counts as not held as soon as the call starts. A second call returns the first result.
 
+        The call takes at most the client's ``request_timeout``, also with a longer ``timeout``.
+
         Raises:
             LostError: the lock had been lost before.
             UnavailableError: etcd is unavailable. The lock is then released in the background, and another call waits
@@ -57,7 +59,7 @@ class WithLocks(ClientBase):
                 seconds. 0 is the default of 30 s; anything else is rounded up to whole seconds, and what the server
                 grants counts.
             timeout: how long to wait for other owners, in seconds; no timeout by default, 0 for a single attempt. Each
-                single request also has the client's ``request_timeout``.
+                single request takes at most the client's ``request_timeout``.
             shared: hold the lock as a reader, together with any number of other readers. The plain lock is the writer,
                 and no contender overtakes a waiting writer.
             limit: hold the lock once fewer than this many contenders are ahead. If all use the same limit, there are
@@ -93,7 +95,7 @@ class WithLocks(ClientBase):
         Args:
             key: as in :meth:`lock`.
             ttl: as in :meth:`lock`.
-            timeout: how long the requests may take, in seconds; by default each has the client's ``request_timeout``.
+            timeout: seconds. Each request takes at most the client's ``request_timeout``, also if this is longer.
             shared: as in :meth:`lock`.
             limit: as in :meth:`lock`.
 
@@ -109,5 +111,7 @@ class WithLocks(ClientBase):
 
         If both exist, the contenders of the lock come first. If the user may read only locks or only elections, those
         are listed.
+
+        Each request takes at most the client's ``request_timeout``, whatever ``timeout`` is.
         """
         return run_sync(calls.contenders(self, name, timeout))

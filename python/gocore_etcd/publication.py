@@ -17,11 +17,13 @@ class Publication(PublicationBase, Releasable):
     """A published key, until it is unpublished or its client is closed. Any thread may use it.
 
     It has the states of a :class:`Registration`. As a context manager it is unpublished at the end. The ``timeout`` of
-    its methods is in seconds: by default, and at most, the client's ``request_timeout``.
+    its methods is in seconds: at most the client's ``request_timeout``, which is the default.
     """
 
     def update(self, value: Value, *, timeout: Timeout = DEFAULT) -> None:
         """Change the value. The lease stays the same.
+
+        The call takes at most the client's ``request_timeout``, also with a longer ``timeout``.
 
         Raises:
             InvalidArgumentError: the value has more than 1 MiB. Nothing changes.
@@ -33,19 +35,27 @@ class Publication(PublicationBase, Releasable):
         run_sync(self._update(value, timeout))
 
     def pause(self, *, timeout: Timeout = DEFAULT) -> None:
-        """Delete the key until :meth:`resume`, and keep its lease. The errors are those of :meth:`update`."""
+        """Delete the key until :meth:`resume`, and keep its lease. The errors are those of :meth:`update`.
+
+        The call takes at most the client's ``request_timeout``, also with a longer ``timeout``.
+        """
         run_sync(self._set_paused(timeout, is_paused=True))
 
     def resume(self, *, timeout: Timeout = DEFAULT) -> None:
-        """End the effect of :meth:`pause`. If another process has written the key meanwhile, raise ConflictError."""
+        """End the effect of :meth:`pause`. If another process has written the key meanwhile, raise ConflictError.
+
+        The call takes at most the client's ``request_timeout``, also with a longer ``timeout``.
+        """
         run_sync(self._set_paused(timeout, is_paused=False))
 
     def unpublish(self, *, timeout: Timeout = DEFAULT) -> None:
         """Remove the key. A second call returns the result of the first.
 
+        The call takes at most the client's ``request_timeout``, also with a longer ``timeout``.
+
         Raises:
-            DeadlineExceededError: etcd is unavailable. The removal continues in the background, and the lease ends with
-                its TTL.
+            DeadlineExceededError: etcd is unavailable, or denies it. The removal continues in the background, and the
+                lease ends with its TTL.
 
         """
         run_sync(self._release(timeout))

@@ -44,7 +44,7 @@ class Registration(calls.RegistrationBase, Releasable):
         Args:
             address: the new address; None keeps the old one.
             metadata: the new metadata, which replace all old ones; None keeps those.
-            timeout: seconds, retries included; by default, and at most, the client's ``request_timeout``.
+            timeout: seconds, retries included; at most the client's ``request_timeout``, which is the default.
 
         Raises:
             InvalidArgumentError: the changed instance is invalid. Nothing changes.
@@ -62,7 +62,7 @@ class Registration(calls.RegistrationBase, Releasable):
         later. Deregistering and closing work as always.
 
         Args:
-            timeout: seconds, retries included; by default, and at most, the client's ``request_timeout``.
+            timeout: seconds, retries included; at most the client's ``request_timeout``, which is the default.
 
         Raises:
             DeadlineExceededError: etcd is unavailable. The instance is removed as soon as etcd answers.
@@ -76,7 +76,7 @@ class Registration(calls.RegistrationBase, Releasable):
         """End the effect of :meth:`pause`. While the health check fails, the instance stays undiscoverable.
 
         Args:
-            timeout: seconds, retries included; by default, and at most, the client's ``request_timeout``.
+            timeout: seconds, retries included; at most the client's ``request_timeout``, which is the default.
 
         Raises:
             ConflictError: another process has registered the same id meanwhile, and keeps it.
@@ -90,11 +90,11 @@ class Registration(calls.RegistrationBase, Releasable):
         """Remove the instance from etcd. A second call returns the result of the first.
 
         Args:
-            timeout: seconds, retries included; by default, and at most, the client's ``request_timeout``.
+            timeout: seconds, retries included; at most the client's ``request_timeout``, which is the default.
 
         Raises:
-            DeadlineExceededError: etcd is unavailable. The removal continues in the background, and the lease ends with
-                its TTL.
+            DeadlineExceededError: etcd is unavailable, or denies it. The removal continues in the background, and the
+                lease ends with its TTL.
 
         """
         run_sync(self._release(timeout))

@@ -188,7 +188,7 @@ pub extern "C" fn gocore_etcd_config_manager_new(
 /// If nothing is stored yet, the defaults are saved. If that fails, for example on a read-only file system, the
 /// defaults apply anyway. If an overlay cannot be reached, its last known values are used, or none, and
 /// gocore_etcd_config_manager_last_error returns the error, unless a watch will report its changes. `timeout_ms`: 0 is
-/// no timeout for the whole call; each request has the request timeout of its source's client.
+/// no timeout for the whole call; each request to etcd takes at most the client's request timeout.
 ///
 /// Ownership: borrows `manager`; the caller frees `*err`. Threads: any; blocks, and runs the validator. Errors:
 /// INVALID_ARGUMENT, also for an environment variable of the wrong type; MALFORMED if a source cannot be read, with the
@@ -213,7 +213,8 @@ pub extern "C" fn gocore_etcd_config_manager_read(
 /// `json` is the whole configuration: the result of gocore_etcd_config_manager_get with changes. Only the values that
 /// differ from the active configuration are stored, in the newest document of the base, so what others have changed
 /// since stays. If nothing was read yet, all values are stored. Values from overrides, environment variables and
-/// overlays still take precedence. `timeout_ms`: as for gocore_etcd_config_manager_read.
+/// overlays still take precedence. `timeout_ms`: as for gocore_etcd_config_manager_read. Each request to etcd takes at
+/// most the client's request timeout.
 ///
 /// Ownership: borrows `manager`; the caller frees `*err`. Threads: any; blocks, and runs the validator, for `json` and,
 /// if it differs, for the configuration that results from all sources. Errors: CONFLICT if another client has changed
@@ -287,7 +288,8 @@ fn borrow_draft<'a>(draft: *mut gocore_etcd_config_draft) -> Option<&'a mut goco
 /// gocore_etcd_config_manager_write does. If another client has changed one of the same values meanwhile, it starts
 /// again, so `change` may run several times.
 ///
-/// `timeout_ms`: as for gocore_etcd_config_manager_read.
+/// `timeout_ms`: as for gocore_etcd_config_manager_read. Each request to etcd takes at most the client's request
+/// timeout.
 ///
 /// Ownership: borrows `manager`; the caller frees `*err`. Threads: any; blocks, and runs `change` and the validator.
 /// Errors: those of gocore_etcd_config_manager_read and gocore_etcd_config_manager_write, except CONFLICT. Since 0.2.
@@ -341,7 +343,7 @@ pub extern "C" fn gocore_etcd_config_manager_get(manager: *const gocore_etcd_con
 ///
 /// When the base is deleted, its last values stay active. When an overlay is deleted, its values no longer apply.
 /// `timeout_ms` is for reading, as for gocore_etcd_config_manager_read; but with GOCORE_ETCD_WAIT_FOREVER it waits
-/// until the base can be reached.
+/// until the base can be reached. Each request to etcd takes at most the client's request timeout.
 ///
 /// Ownership: borrows `manager`; the caller frees `*err`. Threads: any; blocks, and runs the validator, which from then
 /// on also runs where callbacks run. Errors: those of gocore_etcd_config_manager_read; UNSUPPORTED if no source can be

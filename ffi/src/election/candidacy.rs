@@ -238,7 +238,7 @@ pub extern "C" fn gocore_etcd_candidacy_leadership(
 /// Ends the candidacy: releases the leadership, or leaves the queue in the background. It no longer leads as soon as
 /// the call begins. Idempotent. The handle must still be freed.
 ///
-/// `timeout_ms`: 0 is the client's request timeout, which is also the maximum.
+/// `timeout_ms`: at most the client's request timeout, which 0 selects.
 ///
 /// Ownership: borrows `candidacy`; the caller frees `*err`. Threads: any; blocks for one request if it led. Errors:
 /// INVALID_ARGUMENT; UNAVAILABLE or DEADLINE_EXCEEDED if etcd is unavailable: the leadership is then released in the

@@ -110,8 +110,8 @@ pub extern "C" fn gocore_etcd_leadership_wait_lost(
 /// Changes the identity that others see. The leadership and its token stay the same. Concurrent calls are applied one
 /// at a time, in the order of the calls.
 ///
-/// `identity`: as for gocore_etcd_election_campaign. `timeout_ms`: 0 is the client's request timeout, which is also the
-/// maximum. Cost: one request, one proposal; one more after a proclamation that failed.
+/// `identity`: as for gocore_etcd_election_campaign. `timeout_ms`: at most the client's request timeout, which 0
+/// selects. Cost: one request, one proposal; one more after a proclamation that failed.
 ///
 /// Ownership: borrows `leadership`; the caller frees `*err`. Threads: any; blocks. Errors: INVALID_ARGUMENT; LOST if
 /// this leadership is no longer held; UNAVAILABLE or DEADLINE_EXCEEDED if etcd is unavailable: if
@@ -137,7 +137,7 @@ pub extern "C" fn gocore_etcd_leadership_proclaim(
 /// Releases the leadership, and the next candidate leads at once. The leadership counts as not held as soon as the call
 /// begins. Idempotent: a second call returns the result of the first. The handle must still be freed.
 ///
-/// `timeout_ms`: 0 is the client's request timeout, which is also the maximum.
+/// `timeout_ms`: at most the client's request timeout, which 0 selects.
 ///
 /// Ownership: borrows `leadership`; the caller frees `*err`. Threads: any; blocks for one request. Errors:
 /// INVALID_ARGUMENT; LOST if it had been lost before; UNAVAILABLE or DEADLINE_EXCEEDED if etcd is unavailable: the
@@ -162,7 +162,7 @@ pub extern "C" fn gocore_etcd_leadership_resign(
 /// after the leadership has ended. As gocore_etcd_election_leader, but without the key below the prefix. `*leader` is
 /// the leader, or NULL if there is no leader, which is GOCORE_ETCD_STATUS_OK too.
 ///
-/// `timeout_ms`: 0 is the client's request timeout, which is also the maximum. Cost: one request, no proposal.
+/// `timeout_ms`: at most the client's request timeout, which 0 selects. Cost: one request, no proposal.
 ///
 /// Ownership: borrows `leadership`; the caller frees `*leader` and `*err`. Threads: any; blocks. Errors: those of
 /// gocore_etcd_election_leader. Since 0.1.

@@ -161,7 +161,7 @@ pub extern "C" fn gocore_etcd_publication_on_state(
 
 /// Changes the value, which has at most 1 MiB. The lease stays the same.
 ///
-/// `timeout_ms`: 0 is the client's request timeout, which is also the maximum.
+/// `timeout_ms`: at most the client's request timeout, which 0 selects.
 ///
 /// Ownership: borrows `publication`; the caller frees `*err`. Threads: any; blocks for one request. Errors:
 /// INVALID_ARGUMENT: nothing changes; DEADLINE_EXCEEDED if etcd is unavailable: the change is kept and written as soon
@@ -203,7 +203,7 @@ pub extern "C" fn gocore_etcd_publication_update_async(
 
 /// Deletes the key until gocore_etcd_publication_resume, and keeps its lease.
 ///
-/// `timeout_ms`: 0 is the client's request timeout, which is also the maximum.
+/// `timeout_ms`: at most the client's request timeout, which 0 selects.
 ///
 /// Ownership: borrows `publication`; the caller frees `*err`. Threads: any; blocks for one request. Errors:
 /// those of gocore_etcd_publication_update. Since 0.3.
@@ -241,7 +241,7 @@ pub extern "C" fn gocore_etcd_publication_pause_async(
 /// Ends the effect of gocore_etcd_publication_pause. If another process has written the key meanwhile, that process
 /// keeps the key.
 ///
-/// `timeout_ms`: 0 is the client's request timeout, which is also the maximum.
+/// `timeout_ms`: at most the client's request timeout, which 0 selects.
 ///
 /// Ownership: borrows `publication`; the caller frees `*err`. Threads: any; blocks for one request. Errors:
 /// those of gocore_etcd_publication_update. Since 0.3.
@@ -278,7 +278,7 @@ pub extern "C" fn gocore_etcd_publication_resume_async(
 
 /// Removes the key by revoking its lease. A later call returns the result of the first. The handle must still be freed.
 ///
-/// `timeout_ms`: 0 is the client's request timeout, which is also the maximum.
+/// `timeout_ms`: at most the client's request timeout, which 0 selects.
 ///
 /// Ownership: borrows `publication`; the caller frees `*err`. Threads: any; blocks for one request. Errors:
 /// INVALID_ARGUMENT; DEADLINE_EXCEEDED if etcd is unavailable: the removal continues in the background, and the lease

@@ -48,7 +48,7 @@ impl From<Vec<Contender>> for gocore_etcd_contender_listing {
 /// Lists who holds the lock `name` or leads the election `name`, and who waits, in order of arrival. If both exist, the
 /// contenders of the lock come first. If the user may read only locks or only elections, those are listed.
 ///
-/// `timeout_ms`: 0 is the client's request timeout for each request.
+/// `timeout_ms`: 0 is the default. Each request takes at most the client's request timeout.
 ///
 /// Ownership: the caller frees `*listing` and `*err`. Threads: any; blocks for a few requests. Errors:
 /// INVALID_ARGUMENT; UNAVAILABLE; DEADLINE_EXCEEDED; PERMISSION_DENIED; CLOSED. Since 0.3.

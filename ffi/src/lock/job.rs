@@ -103,8 +103,8 @@ impl gocore_etcd_run {
 ///
 /// Returns GOCORE_ETCD_STATUS_NOT_ACQUIRED if the job was already started in this period. This is not an error: `*err`
 /// and `*run` stay NULL. It is also the result, with a warning in the log, while an earlier run or another client holds
-/// the lock `name`. The job can then still be started in this period. `timeout_ms`: 0 is the client's request timeout,
-/// which is also the maximum.
+/// the lock `name`. The job can then still be started in this period. `timeout_ms`: at most the client's request
+/// timeout, which 0 selects.
 ///
 /// Ownership: the caller frees `*run` and `*err`. Threads: any; blocks for a few requests. Errors: INVALID_ARGUMENT;
 /// MALFORMED if the job's record cannot be read or is due more than 5 minutes in the future; UNAVAILABLE,

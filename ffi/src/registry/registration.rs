@@ -158,7 +158,7 @@ pub extern "C" fn gocore_etcd_registration_state(registration: *const gocore_etc
 /// Changes the address or metadata of the instance. The lease stays the same, and watchers of the service see a
 /// modification. Fields that are NULL in `update` stay as they are.
 ///
-/// `timeout_ms`: 0 is the client's request timeout, which is also the maximum.
+/// `timeout_ms`: at most the client's request timeout, which 0 selects.
 ///
 /// Ownership: borrows `registration`; `update` is only read during the call; the caller frees `*err`. Threads: any;
 /// blocks for one request. Errors: INVALID_ARGUMENT: nothing changes; DEADLINE_EXCEEDED if etcd is unavailable: the
@@ -185,7 +185,7 @@ pub extern "C" fn gocore_etcd_registration_update(
 /// before a shutdown, or while the program cannot serve. gocore_etcd_registration_resume puts it back. An update
 /// meanwhile is kept for later. Deregistering and closing work as always.
 ///
-/// `timeout_ms`: 0 is the client's request timeout, which is also the maximum. Cost: one request; none if it is paused
+/// `timeout_ms`: at most the client's request timeout, which 0 selects. Cost: one request; none if it is paused
 /// already.
 ///
 /// Ownership: borrows `registration`; the caller frees `*err`. Threads: any; blocks for one request. Errors:
@@ -202,8 +202,8 @@ pub extern "C" fn gocore_etcd_registration_pause(
 
 /// Ends the effect of gocore_etcd_registration_pause.
 ///
-/// `timeout_ms`: 0 is the client's request timeout, which is also the maximum. Cost: one request; none if it is not
-/// paused; one more if the lease has ended meanwhile.
+/// `timeout_ms`: at most the client's request timeout, which 0 selects. Cost: one request; none if it is not paused;
+/// one more if the lease has ended meanwhile.
 ///
 /// Ownership: borrows `registration`; the caller frees `*err`. Threads: any; blocks for one request. Errors:
 /// INVALID_ARGUMENT; CONFLICT if another process has registered the id meanwhile, which keeps it; DEADLINE_EXCEEDED if
@@ -236,7 +236,7 @@ fn set_paused(
 /// Removes the instance from etcd and revokes its lease. Idempotent: a later call returns the result of the first. The
 /// handle must still be freed.
 ///
-/// `timeout_ms`: 0 is the client's request timeout, which is also the maximum.
+/// `timeout_ms`: at most the client's request timeout, which 0 selects.
 ///
 /// Ownership: borrows `registration`; the caller frees `*err`. Threads: any; blocks for one request. Errors:
 /// INVALID_ARGUMENT; DEADLINE_EXCEEDED if etcd is unavailable: the removal continues in the background, and the lease

@@ -21,7 +21,7 @@ use crate::config::manager::gocore_etcd_config_manager;
 /// whole map or list. What is stored need not be valid, so this repairs a value that the validator refuses. If another
 /// client saves meanwhile, the new result is validated again. If a higher layer hides the value, a warning is logged.
 /// `message` may be NULL; a base with a history records it, and others refuse it. `timeout_ms`: as for
-/// gocore_etcd_config_manager_read.
+/// gocore_etcd_config_manager_read. Each request to etcd takes at most the client's request timeout.
 ///
 /// Ownership: borrows `manager`; the caller frees `*err`. Threads: any; blocks, and runs the validator. Errors:
 /// INVALID_ARGUMENT, also if the result is refused, or if the path leads into a scalar or beyond the end of a list;

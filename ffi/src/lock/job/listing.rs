@@ -65,7 +65,7 @@ impl From<Vec<Job>> for gocore_etcd_job_listing {
 
 /// Lists the last run of each job. A record that cannot be read is left out, with a warning in the log.
 ///
-/// `timeout_ms`: 0 is the client's request timeout for each request.
+/// `timeout_ms`: 0 is the default. Each request takes at most the client's request timeout.
 ///
 /// Ownership: the caller frees `*listing` and `*err`. Threads: any; blocks for a few requests. Errors:
 /// INVALID_ARGUMENT; UNAVAILABLE; DEADLINE_EXCEEDED; PERMISSION_DENIED; CLOSED. Since 0.3.

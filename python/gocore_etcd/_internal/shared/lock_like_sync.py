@@ -45,7 +45,8 @@ class LockLike(LockLikeBase, Losable):
             key: the full key, as in :class:`Kv`.
             value: the value.
             lease: the lease, or its id, with which the key is deleted; 0 means none.
-            timeout: seconds, retries included; by default the client's ``request_timeout``.
+            timeout: seconds, retries included; by default the client's ``request_timeout``. A longer one, or None,
+                outlasts an outage until this is lost.
 
         Raises:
             LostError: it is not held, according to this client or to etcd. Nothing was written, unless
