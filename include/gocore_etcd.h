@@ -2441,8 +2441,8 @@ typedef void (*gocore_etcd_lost_callback)(void *user_data);
  *
  * `ttl_ms`: how long the lease and its keys remain after this process has died or lost its network connection. Values
  * below 1 s are raised to 1 s, and fractions are rounded up. The server may grant a longer TTL, which then applies.
- * There is no default. `timeout_ms`: 0 is the client's request timeout, which is also the maximum. Cost: one request,
- * one proposal; then one message every third of the TTL.
+ * There is no default. `timeout_ms`: at most the client's request timeout, which 0 selects. Cost: one request, one
+ * proposal; then one message every third of the TTL.
  *
  * Ownership: the caller frees `*lease` and `*err`.
  * Threads: any; blocks for one request.
@@ -2499,7 +2499,7 @@ gocore_etcd_status gocore_etcd_lease_wait_lost(gocore_etcd_lease *lease,
 /* Revokes the lease, which deletes its keys. Idempotent: later calls return the result of the first. The handle must
  * still be freed.
  *
- * `timeout_ms`: 0 is the client's request timeout, which is also the maximum.
+ * `timeout_ms`: at most the client's request timeout, which 0 selects.
  *
  * Ownership: borrows `lease`; the caller frees `*err`.
  * Threads: any; blocks for one request.
@@ -3356,8 +3356,9 @@ typedef struct gocore_etcd_lock_options {
 /* Waits for the lock `key` and acquires it, in order of arrival. `*lock` is the held lock, or NULL on failure.
  *
  * `key` is below the client's prefix. Surrounding slashes are trimmed, inner ones kept. `options` may be NULL.
- * `timeout_ms`: 0 and GOCORE_ETCD_WAIT_FOREVER mean no timeout for waiting; each single request still has the client's
- * request timeout. `cancel` may be NULL. After a timeout or cancellation, the call leaves the queue in the background.
+ * `timeout_ms`: 0 and GOCORE_ETCD_WAIT_FOREVER mean no timeout for waiting; each single request takes at most the
+ * client's request timeout. `cancel` may be NULL. After a timeout or cancellation, the call leaves the queue in the
+ * background.
  *
  * Ownership: the caller frees `*lock` and `*err`.
  * Threads: any; blocks. Threads of one process exclude each other as machines do.
@@ -3374,8 +3375,8 @@ gocore_etcd_status gocore_etcd_lock_acquire(gocore_etcd_client *client,
 
 /* Acquires the lock `key` if that needs no waiting. Never delays a waiter.
  *
- * Returns GOCORE_ETCD_STATUS_NOT_ACQUIRED otherwise. This is not an error: `*err` and `*lock` stay NULL.
- * `options` may be NULL. `timeout_ms`: 0 is the client's request timeout for each request.
+ * Returns GOCORE_ETCD_STATUS_NOT_ACQUIRED otherwise. This is not an error: `*err` and `*lock` stay NULL. `options` may
+ * be NULL. `timeout_ms`: 0 is the default. Each request takes at most the client's request timeout.
  *
  * Ownership: the caller frees `*lock` and `*err`.
  * Threads: any; blocks for a few requests, but does not wait for other owners.
@@ -3451,7 +3452,7 @@ gocore_etcd_status gocore_etcd_lock_wait_lost(gocore_etcd_lock *lock,
 /* Releases the lock. It counts as not held as soon as the call begins. Idempotent: a second call returns the result of
  * the first. The handle must still be freed.
  *
- * `timeout_ms`: 0 is the client's request timeout, which is also the maximum.
+ * `timeout_ms`: at most the client's request timeout, which 0 selects.
  *
  * Ownership: borrows `lock`; the caller frees `*err`.
  * Threads: any; blocks for one request.
@@ -3604,7 +3605,7 @@ typedef void (*gocore_etcd_contenders_callback)(void *user_data,
 /* Lists who holds the lock `name` or leads the election `name`, and who waits, in order of arrival. If both exist, the
  * contenders of the lock come first. If the user may read only locks or only elections, those are listed.
  *
- * `timeout_ms`: 0 is the client's request timeout for each request.
+ * `timeout_ms`: 0 is the default. Each request takes at most the client's request timeout.
  *
  * Ownership: the caller frees `*listing` and `*err`.
  * Threads: any; blocks for a few requests.
@@ -3797,8 +3798,8 @@ typedef void (*gocore_etcd_once_callback)(void *user_data,
  *
  * Returns GOCORE_ETCD_STATUS_NOT_ACQUIRED if the job was already started in this period. This is not an error: `*err`
  * and `*run` stay NULL. It is also the result, with a warning in the log, while an earlier run or another client holds
- * the lock `name`. The job can then still be started in this period. `timeout_ms`: 0 is the client's request timeout,
- * which is also the maximum.
+ * the lock `name`. The job can then still be started in this period. `timeout_ms`: at most the client's request
+ * timeout, which 0 selects.
  *
  * Ownership: the caller frees `*run` and `*err`.
  * Threads: any; blocks for a few requests.
@@ -3933,7 +3934,7 @@ typedef void (*gocore_etcd_jobs_callback)(void *user_data,
 
 /* Lists the last run of each job. A record that cannot be read is left out, with a warning in the log.
  *
- * `timeout_ms`: 0 is the client's request timeout for each request.
+ * `timeout_ms`: 0 is the default. Each request takes at most the client's request timeout.
  *
  * Ownership: the caller frees `*listing` and `*err`.
  * Threads: any; blocks for a few requests.
@@ -4388,7 +4389,7 @@ int32_t gocore_etcd_registration_state(const gocore_etcd_registration *registrat
 /* Changes the address or metadata of the instance. The lease stays the same, and watchers of the service see a
  * modification. Fields that are NULL in `update` stay as they are.
  *
- * `timeout_ms`: 0 is the client's request timeout, which is also the maximum.
+ * `timeout_ms`: at most the client's request timeout, which 0 selects.
  *
  * Ownership: borrows `registration`; `update` is only read during the call; the caller frees `*err`.
  * Threads: any; blocks for one request.
@@ -4405,7 +4406,7 @@ gocore_etcd_status gocore_etcd_registration_update(gocore_etcd_registration *reg
  * before a shutdown, or while the program cannot serve. gocore_etcd_registration_resume puts it back. An update
  * meanwhile is kept for later. Deregistering and closing work as always.
  *
- * `timeout_ms`: 0 is the client's request timeout, which is also the maximum. Cost: one request; none if it is paused
+ * `timeout_ms`: at most the client's request timeout, which 0 selects. Cost: one request; none if it is paused
  * already.
  *
  * Ownership: borrows `registration`; the caller frees `*err`.
@@ -4419,8 +4420,8 @@ gocore_etcd_status gocore_etcd_registration_pause(gocore_etcd_registration *regi
 
 /* Ends the effect of gocore_etcd_registration_pause.
  *
- * `timeout_ms`: 0 is the client's request timeout, which is also the maximum. Cost: one request; none if it is not
- * paused; one more if the lease has ended meanwhile.
+ * `timeout_ms`: at most the client's request timeout, which 0 selects. Cost: one request; none if it is not paused;
+ * one more if the lease has ended meanwhile.
  *
  * Ownership: borrows `registration`; the caller frees `*err`.
  * Threads: any; blocks for one request.
@@ -4435,7 +4436,7 @@ gocore_etcd_status gocore_etcd_registration_resume(gocore_etcd_registration *reg
 /* Removes the instance from etcd and revokes its lease. Idempotent: a later call returns the result of the first. The
  * handle must still be freed.
  *
- * `timeout_ms`: 0 is the client's request timeout, which is also the maximum.
+ * `timeout_ms`: at most the client's request timeout, which 0 selects.
  *
  * Ownership: borrows `registration`; the caller frees `*err`.
  * Threads: any; blocks for one request.
@@ -4707,7 +4708,7 @@ gocore_etcd_status gocore_etcd_publication_on_state(gocore_etcd_publication *pub
 
 /* Changes the value, which has at most 1 MiB. The lease stays the same.
  *
- * `timeout_ms`: 0 is the client's request timeout, which is also the maximum.
+ * `timeout_ms`: at most the client's request timeout, which 0 selects.
  *
  * Ownership: borrows `publication`; the caller frees `*err`.
  * Threads: any; blocks for one request.
@@ -4743,7 +4744,7 @@ gocore_etcd_status gocore_etcd_publication_update_async(gocore_etcd_publication 
 
 /* Deletes the key until gocore_etcd_publication_resume, and keeps its lease.
  *
- * `timeout_ms`: 0 is the client's request timeout, which is also the maximum.
+ * `timeout_ms`: at most the client's request timeout, which 0 selects.
  *
  * Ownership: borrows `publication`; the caller frees `*err`.
  * Threads: any; blocks for one request.
@@ -4774,7 +4775,7 @@ gocore_etcd_status gocore_etcd_publication_pause_async(gocore_etcd_publication *
 /* Ends the effect of gocore_etcd_publication_pause. If another process has written the key meanwhile, that process
  * keeps the key.
  *
- * `timeout_ms`: 0 is the client's request timeout, which is also the maximum.
+ * `timeout_ms`: at most the client's request timeout, which 0 selects.
  *
  * Ownership: borrows `publication`; the caller frees `*err`.
  * Threads: any; blocks for one request.
@@ -4804,7 +4805,7 @@ gocore_etcd_status gocore_etcd_publication_resume_async(gocore_etcd_publication 
 
 /* Removes the key by revoking its lease. A later call returns the result of the first. The handle must still be freed.
  *
- * `timeout_ms`: 0 is the client's request timeout, which is also the maximum.
+ * `timeout_ms`: at most the client's request timeout, which 0 selects.
  *
  * Ownership: borrows `publication`; the caller frees `*err`.
  * Threads: any; blocks for one request.
@@ -4882,8 +4883,8 @@ typedef void (*gocore_etcd_service_callback)(void *user_data, const gocore_etcd_
  * has died is listed until its TTL expires. An entry that cannot be read does not hide the others; the listing reports
  * it.
  *
- * `timeout_ms`: 0 is the client's request timeout, which is also the maximum for each request. Cost: one request for
- * every 1,000 entries, no proposal.
+ * `timeout_ms`: 0 is the default. Each request takes at most the client's request timeout. Cost: one request for every
+ * 1,000 entries, no proposal.
  *
  * Ownership: the caller frees `*instances` and `*err`.
  * Threads: any; blocks.
@@ -4919,8 +4920,8 @@ gocore_etcd_status gocore_etcd_discovery_discover_async(gocore_etcd_client *clie
  * entry cannot be read; gocore_etcd_discovery_discover reports what is wrong with it.
  *
  * This reads the entries of all services, so it is meant for operators and tools, not for frequent calls.
- * `timeout_ms`: 0 is the client's request timeout, which is also the maximum for each request. Cost: one request for
- * every 1,000 entries, no proposal.
+ * `timeout_ms`: 0 is the default. Each request takes at most the client's request timeout. Cost: one request for every
+ * 1,000 entries, no proposal.
  *
  * Ownership: the caller frees `*services` and `*err`.
  * Threads: any; blocks.
@@ -6192,7 +6193,7 @@ gocore_etcd_status gocore_etcd_config_manager_new(const gocore_etcd_config_manag
  * If nothing is stored yet, the defaults are saved. If that fails, for example on a read-only file system, the
  * defaults apply anyway. If an overlay cannot be reached, its last known values are used, or none, and
  * gocore_etcd_config_manager_last_error returns the error, unless a watch will report its changes. `timeout_ms`: 0 is
- * no timeout for the whole call; each request has the request timeout of its source's client.
+ * no timeout for the whole call; each request to etcd takes at most the client's request timeout.
  *
  * Ownership: borrows `manager`; the caller frees `*err`.
  * Threads: any; blocks, and runs the validator.
@@ -6209,7 +6210,8 @@ gocore_etcd_status gocore_etcd_config_manager_read(gocore_etcd_config_manager *m
  * `json` is the whole configuration: the result of gocore_etcd_config_manager_get with changes. Only the values that
  * differ from the active configuration are stored, in the newest document of the base, so what others have changed
  * since stays. If nothing was read yet, all values are stored. Values from overrides, environment variables and
- * overlays still take precedence. `timeout_ms`: as for gocore_etcd_config_manager_read.
+ * overlays still take precedence. `timeout_ms`: as for gocore_etcd_config_manager_read. Each request to etcd takes at
+ * most the client's request timeout.
  *
  * Ownership: borrows `manager`; the caller frees `*err`.
  * Threads: any; blocks, and runs the validator, for `json` and, if it differs, for the configuration that results from
@@ -6240,7 +6242,8 @@ void gocore_etcd_config_draft_set(gocore_etcd_config_draft *draft,
  * gocore_etcd_config_manager_write does. If another client has changed one of the same values meanwhile, it starts
  * again, so `change` may run several times.
  *
- * `timeout_ms`: as for gocore_etcd_config_manager_read.
+ * `timeout_ms`: as for gocore_etcd_config_manager_read. Each request to etcd takes at most the client's request
+ * timeout.
  *
  * Ownership: borrows `manager`; the caller frees `*err`.
  * Threads: any; blocks, and runs `change` and the validator.
@@ -6274,7 +6277,7 @@ char *gocore_etcd_config_manager_get(const gocore_etcd_config_manager *manager);
  *
  * When the base is deleted, its last values stay active. When an overlay is deleted, its values no longer apply.
  * `timeout_ms` is for reading, as for gocore_etcd_config_manager_read; but with GOCORE_ETCD_WAIT_FOREVER it waits
- * until the base can be reached.
+ * until the base can be reached. Each request to etcd takes at most the client's request timeout.
  *
  * Ownership: borrows `manager`; the caller frees `*err`.
  * Threads: any; blocks, and runs the validator, which from then on also runs where callbacks run.
@@ -6490,7 +6493,7 @@ gocore_etcd_status gocore_etcd_config_manager_start_watch_async(gocore_etcd_conf
  * whole map or list. What is stored need not be valid, so this repairs a value that the validator refuses. If another
  * client saves meanwhile, the new result is validated again. If a higher layer hides the value, a warning is logged.
  * `message` may be NULL; a base with a history records it, and others refuse it. `timeout_ms`: as for
- * gocore_etcd_config_manager_read.
+ * gocore_etcd_config_manager_read. Each request to etcd takes at most the client's request timeout.
  *
  * Ownership: borrows `manager`; the caller frees `*err`.
  * Threads: any; blocks, and runs the validator.
@@ -6867,7 +6870,7 @@ typedef struct gocore_etcd_election_options {
  * `key` is below the client's prefix. Surrounding slashes are trimmed, inner ones kept: "jobs" and "jobs/1" are two
  * elections. `identity` is what observers see of this candidate once it leads: any string that is not blank, at most 1
  * MiB. `options` may be NULL. `timeout_ms`: 0 and GOCORE_ETCD_WAIT_FOREVER mean no timeout for waiting; each single
- * request still has the client's request timeout. `cancel` may be NULL. After a timeout or cancellation, the call
+ * request takes at most the client's request timeout. `cancel` may be NULL. After a timeout or cancellation, the call
  * leaves the queue in the background.
  *
  * Ownership: the caller frees `*leadership` and `*err`.
@@ -6888,7 +6891,7 @@ gocore_etcd_status gocore_etcd_election_campaign(gocore_etcd_client *client,
  *
  * Returns GOCORE_ETCD_STATUS_NOT_ACQUIRED if another client leads or campaigns. This is not an error: `*err` and
  * `*leadership` stay NULL. `key`, `identity` and `options` are those of gocore_etcd_election_campaign. `timeout_ms`: 0
- * is the client's request timeout for each request.
+ * is the default. Each request takes at most the client's request timeout.
  *
  * Ownership: the caller frees `*leadership` and `*err`.
  * Threads: any; blocks for a few requests, but does not wait for other leaders.
@@ -6905,7 +6908,7 @@ gocore_etcd_status gocore_etcd_election_try_campaign(gocore_etcd_client *client,
 /* Returns the current leader of `key`. `*leader` is the leader, or NULL if there is no leader, which is
  * GOCORE_ETCD_STATUS_OK too. The caller need not be a candidate.
  *
- * `timeout_ms`: 0 is the client's request timeout, which is also the maximum. Cost: one request, no proposal.
+ * `timeout_ms`: at most the client's request timeout, which 0 selects. Cost: one request, no proposal.
  *
  * Ownership: the caller frees `*leader` and `*err`.
  * Threads: any; blocks.
@@ -7051,8 +7054,8 @@ gocore_etcd_status gocore_etcd_leadership_wait_lost(gocore_etcd_leadership *lead
 /* Changes the identity that others see. The leadership and its token stay the same. Concurrent calls are applied one
  * at a time, in the order of the calls.
  *
- * `identity`: as for gocore_etcd_election_campaign. `timeout_ms`: 0 is the client's request timeout, which is also the
- * maximum. Cost: one request, one proposal; one more after a proclamation that failed.
+ * `identity`: as for gocore_etcd_election_campaign. `timeout_ms`: at most the client's request timeout, which 0
+ * selects. Cost: one request, one proposal; one more after a proclamation that failed.
  *
  * Ownership: borrows `leadership`; the caller frees `*err`.
  * Threads: any; blocks.
@@ -7068,7 +7071,7 @@ gocore_etcd_status gocore_etcd_leadership_proclaim(gocore_etcd_leadership *leade
 /* Releases the leadership, and the next candidate leads at once. The leadership counts as not held as soon as the call
  * begins. Idempotent: a second call returns the result of the first. The handle must still be freed.
  *
- * `timeout_ms`: 0 is the client's request timeout, which is also the maximum.
+ * `timeout_ms`: at most the client's request timeout, which 0 selects.
  *
  * Ownership: borrows `leadership`; the caller frees `*err`.
  * Threads: any; blocks for one request.
@@ -7083,7 +7086,7 @@ gocore_etcd_status gocore_etcd_leadership_resign(gocore_etcd_leadership *leaders
  * after the leadership has ended. As gocore_etcd_election_leader, but without the key below the prefix. `*leader` is
  * the leader, or NULL if there is no leader, which is GOCORE_ETCD_STATUS_OK too.
  *
- * `timeout_ms`: 0 is the client's request timeout, which is also the maximum. Cost: one request, no proposal.
+ * `timeout_ms`: at most the client's request timeout, which 0 selects. Cost: one request, no proposal.
  *
  * Ownership: borrows `leadership`; the caller frees `*leader` and `*err`.
  * Threads: any; blocks.
@@ -7365,7 +7368,7 @@ gocore_etcd_leadership *gocore_etcd_candidacy_leadership(const gocore_etcd_candi
 /* Ends the candidacy: releases the leadership, or leaves the queue in the background. It no longer leads as soon as
  * the call begins. Idempotent. The handle must still be freed.
  *
- * `timeout_ms`: 0 is the client's request timeout, which is also the maximum.
+ * `timeout_ms`: at most the client's request timeout, which 0 selects.
  *
  * Ownership: borrows `candidacy`; the caller frees `*err`.
  * Threads: any; blocks for one request if it led.
