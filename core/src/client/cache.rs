@@ -210,13 +210,14 @@ impl CachedRange {
     }
 
     /// Remembers a response of etcd, unless a newer one is known. From now on, no load, watch or view of this client
-    /// starts with an older state.
+    /// starts with an older state. If it shows that a denial has ended, the files are written again.
     pub(crate) fn record_response(&self, stamp: ResponseStamp, state: &LazySnapshot) {
         let Some(handle) = &self.0 else { return };
         let mut newest = locked(&handle.range.newest);
         if !matches!(&*newest, LatestResponse::Received { stamp: known, .. } if !stamp.supersedes(known)) {
             *newest = LatestResponse::Received { state: state.clone(), stamp, current_at: stamp.received_at };
         }
+        handle.range.writers().for_each(|writer| writer.restore(stamp));
     }
 
     /// Writes a state to the file, unless that has a newer one. Returns at once.
@@ -230,7 +231,7 @@ impl CachedRange {
     pub(crate) fn clear_if_denied(&self, error: &Error) {
         if let Some(handle) = self.0.as_ref().filter(|_| error.kind() == ErrorKind::PermissionDenied) {
             *locked(&handle.range.newest) = LatestResponse::Withheld;
-            handle.range.writers().for_each(CacheFileWriter::remove);
+            handle.range.writers().for_each(CacheFileWriter::withhold);
         }
     }
 

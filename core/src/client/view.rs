@@ -72,15 +72,16 @@ pub(crate) struct Writer<C> {
 }
 
 impl<C> Writer<C> {
-    /// The next update, or a denial of access. None when the reader was dropped.
+    /// The next update, or a denial of access, which a snapshot ends. None when the reader was dropped.
     ///
     /// # Cancel safety
     /// Safe.
     pub(crate) async fn next(&mut self) -> Option<Result<Update>> {
-        tokio::select! {
-            () = self.content.closed() => None,
-            update = self.watch.next_or_error() => Some(update.map_err(|error| error.with_op(self.op))),
-        }
+        let update = tokio::select! {
+            () = self.content.closed() => return None,
+            update = self.watch.next_or_error() => update,
+        };
+        Some(update.inspect_err(|_| self.watch.recover_with_snapshot()).map_err(|error| error.with_op(self.op)))
     }
 
     pub(crate) fn watch(&self) -> &Watch {

@@ -7,7 +7,8 @@
 //! slow; for the others, the watch pauses. Changes are never lost silently, and no consumer delays other watches.
 //!
 //! Every watch continues from its revision, unless etcd has shown that the next changes are gone ([`ResyncCause`]). Only
-//! then do watches differ: a lossless one ends, any other reads a snapshot (`recovery.rs`).
+//! then do watches differ: a lossless one ends, any other reads a snapshot (`recovery.rs`). A consumer that keeps a state
+//! also asks for a snapshot after a denial of access, because that shows when the denial has ended.
 //!
 //! A watch detects a restored cluster by its different id. If the id is the same, it detects the restore when it
 //! resumes and the store has other changes at the revisions that it has seen, or if a linearizable read finds the store
@@ -117,6 +118,8 @@ enum ResyncCause {
     DroppedByProxy,
     /// etcd's gRPC proxy may skip changes, because the watch has no range of its own. Only for a lossless watch.
     SharedAtProxy,
+    /// etcd has denied access, and the consumer has asked for a snapshot. Not for a lossless watch.
+    Denied,
 }
 
 /// The watches of one client. Clones share them.

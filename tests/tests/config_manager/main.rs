@@ -3,6 +3,7 @@
 mod bridge;
 mod cache;
 mod custom;
+mod denial;
 mod enums;
 mod etcd;
 mod expansion;

@@ -7,7 +7,7 @@ use crate::base::time::SuspendAwareInstant;
 pub(crate) struct ResponseStamp {
     revision: i64,
     /// When the linearizable read or the write was sent. For the changes of a watch, that is the read of its snapshot.
-    requested_at: SuspendAwareInstant,
+    pub(super) requested_at: SuspendAwareInstant,
     pub(super) received_at: SuspendAwareInstant,
 }
 

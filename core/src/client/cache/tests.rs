@@ -188,3 +188,18 @@ async fn a_client_without_permission_never_starts_from_the_cache() {
     close(&tasks).await;
     assert_eq!(revision_on_disk(&config).await, None);
 }
+
+#[tokio::test]
+async fn only_a_request_that_was_sent_after_a_denial_brings_the_file_back() {
+    for is_later in [false, true] {
+        let directory = tempfile::tempdir().unwrap();
+        let (config, tasks) = (config(directory.path()), Tasks::new());
+        let cached = range(&config, &tasks);
+        cached.persist(stamp(1), lazy_snapshot(1));
+        (0..2).for_each(|_| cached.clear_if_denied(&Error::new(ErrorKind::PermissionDenied, "test")));
+        let response = if is_later { ResponseStamp::new(2, SuspendAwareInstant::now()) } else { stamp(2) };
+        cached.record_response(response, &lazy_snapshot(2));
+        close(&tasks).await;
+        assert_eq!(revision_on_disk(&config).await, is_later.then_some(1));
+    }
+}

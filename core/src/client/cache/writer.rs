@@ -55,6 +55,8 @@ pub(super) struct CacheFileWriter {
 struct Progress {
     /// What the file should contain. None if this client has nothing for it.
     content: Option<Content>,
+    /// What it contained before etcd denied access, and when that last happened.
+    withheld: Option<(Content, SuspendAwareInstant)>,
     next: Option<Step>,
     is_running: bool,
     /// Whether this client has written or removed the file, or is about to.
@@ -122,14 +124,27 @@ impl CacheFileWriter {
         if progress.content.as_ref().and_then(|content| content.stamp).is_none_or(|known| stamp.supersedes(&known)) {
             progress.content =
                 Some(Content { state, stamp: Some(stamp), age_then: Duration::ZERO, known_at: stamp.received_at });
+            progress.withheld = None;
             self.schedule(&mut progress, Step::Replace);
         }
     }
 
-    pub(super) fn remove(self: &Arc<Self>) {
+    /// Removes the file, because etcd has denied access. Its content stays in memory.
+    pub(super) fn withhold(self: &Arc<Self>) {
         let mut progress = locked(&self.progress);
-        progress.content = None;
+        let earlier = progress.withheld.take().map(|(content, _)| content);
+        progress.withheld = progress.content.take().or(earlier).map(|content| (content, SuspendAwareInstant::now()));
         self.schedule(&mut progress, Step::Replace);
+    }
+
+    /// Writes a withheld file again, if etcd has permitted a request that was sent after the denial. Nothing else would
+    /// write that of a configuration manager, unless it accepts another configuration.
+    pub(super) fn restore(self: &Arc<Self>, permitted: ResponseStamp) {
+        let mut progress = locked(&self.progress);
+        if let Some((content, _)) = progress.withheld.take_if(|(_, denied_at)| *denied_at <= permitted.requested_at) {
+            progress.content = Some(content);
+            self.schedule(&mut progress, Step::Replace);
+        }
     }
 
     /// Records that the content, if it comes from etcd, was still the newest at this time.

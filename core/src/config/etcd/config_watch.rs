@@ -94,7 +94,7 @@ impl ConfigWatch {
     /// - Malformed for each value that is not valid YAML, with its key, line and column, or that
     ///   [expands too much](EtcdSource::load).
     /// - PermissionDenied or Unauthenticated while the user may not read the configuration. When it may again, the
-    ///   document is returned, even if it has not changed.
+    ///   document or its Malformed errors are returned, even if it has not changed.
     ///
     /// # Cancel safety
     /// Safe: no change is lost.
@@ -124,6 +124,7 @@ impl ConfigWatch {
                         self.fallback.cancel();
                         self.source.known.cache.clear_if_denied(&error);
                         self.tracker.on_watch_error();
+                        self.watch.recover_with_snapshot();
                         error.with_op(OP)
                     })?;
                     match &update {

@@ -137,9 +137,10 @@ impl Tracker {
     }
 
     /// The watch could not read the configuration. When it can again, the next report shows that, even if nothing has
-    /// changed.
+    /// changed. For a malformed value, that is its error.
     pub(super) fn on_watch_error(&mut self) {
         self.watch_failed = true;
+        self.reported_errors.clear();
     }
 
     fn report(&mut self, leaves: Option<Map>) -> ConfigChange {

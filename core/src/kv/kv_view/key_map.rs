@@ -58,7 +58,8 @@ impl KeyMapUpdater {
     /// Publishes the pending changes if they form a consistent state.
     pub(super) fn apply(&mut self, map: &mut KeyMap) {
         if self.is_consistent {
-            self.progress.version += 1;
+            let is_same = self.progress.version > 0 && self.snapshot.as_ref() == Some(&map.keys);
+            self.progress.version += u64::from(!is_same);
             if let Some(keys) = self.snapshot.take() {
                 map.keys = keys;
             }

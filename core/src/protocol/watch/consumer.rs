@@ -222,6 +222,15 @@ impl Watch {
         }
     }
 
+    /// Call this after an error of [`Watch::next_or_error`]. The next update is then a snapshot, which shows that the
+    /// error has ended, also if no key changes. Otherwise the watch continues from its revision.
+    pub(crate) fn recover_with_snapshot(&mut self) {
+        // Without an interruption, it was the read of a snapshot that has failed.
+        if self.interruption.is_some() {
+            self.start_with_snapshot(ResyncCause::Denied);
+        }
+    }
+
     fn start_with_snapshot(&mut self, why: ResyncCause) {
         (self.feed, self.interruption) = (None, None);
         (self.resync_cause, self.snapshot_revision) = (Some(why), 0);
