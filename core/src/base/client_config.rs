@@ -181,6 +181,9 @@ impl ClientConfig {
     /// An advertised address is used only if the cluster has several members, and the listed one has answered there with
     /// its own id and the cluster's. So this has no effect on a single server, or through etcd's gRPC proxy. If etcd does
     /// not let the user list the members, a warning is logged.
+    ///
+    /// The advertised addresses replace the given ones, such as that of a load balancer. While all endpoints are down,
+    /// the client tries the given ones too, and uses those again at which its cluster answers.
     pub fn auto_sync_interval(mut self, interval: Option<Duration>) -> Self {
         self.auto_sync_interval = interval.filter(|interval| !interval.is_zero());
         self

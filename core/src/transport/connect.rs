@@ -24,7 +24,7 @@ use super::routing::router::Router;
 use super::token::Tokens;
 use super::unary::retry::Call;
 use super::unary::retry_policy::CallKind;
-use crate::base::client_config::ClientConfig;
+use crate::base::client_config::{Address, ClientConfig};
 use crate::base::error::{Error, ErrorKind, Result};
 use crate::base::keyspace::Keyspace;
 use crate::base::tasks::Tasks;
@@ -55,7 +55,7 @@ impl Transport {
     /// # Cancel safety
     /// The spawned tasks run until `tasks` is closed.
     pub(crate) async fn connect(config: &ClientConfig, keyspace: &Keyspace, tasks: &Tasks) -> Result<Transport> {
-        let transport = Self::build(config, keyspace, tasks).await?;
+        let (transport, given) = Self::build(config, keyspace, tasks).await?;
         if config.lazy {
             let (transport, prefix) = (transport.clone(), keyspace.prefix().to_owned());
             let (dial_timeout, request_timeout) = (config.dial_timeout, config.request_timeout);
@@ -77,12 +77,20 @@ impl Transport {
             tasks.spawn(transport.clone().renew_token_as_planned());
         }
         if let Some(interval) = config.auto_sync_interval {
-            tasks.spawn(transport.clone().sync_endpoints_with_members(interval, config.request_timeout));
+            let (transport, request_timeout) = (transport.clone(), config.request_timeout);
+            let attempt_timeout = request_timeout.max(config.dial_timeout);
+            tasks.spawn(async move {
+                tokio::join!(
+                    transport.sync_endpoints_with_members(interval, request_timeout),
+                    transport.return_to_given_addresses(&given, attempt_timeout),
+                );
+            });
         }
         Ok(transport)
     }
 
-    async fn build(config: &ClientConfig, keyspace: &Keyspace, tasks: &Tasks) -> Result<Transport> {
+    /// Also returns the addresses of the configuration.
+    async fn build(config: &ClientConfig, keyspace: &Keyspace, tasks: &Tasks) -> Result<(Transport, Vec<Address>)> {
         let resolved = config.resolve()?;
         let uses_tls = resolved.addresses.iter().any(|address| address.is_tls());
         let settings = ConnectionSettings::new(config, resolved.tls);
@@ -100,7 +108,7 @@ impl Transport {
             tasks: tasks.clone(),
         }));
         transport.add_addresses(&resolved.addresses).map_err(|error| Error::invalid(OP, "endpoints", error))?;
-        Ok(transport)
+        Ok((transport, resolved.addresses))
     }
 
     /// Logs that the client is connected. The returned future asks for the server's version, if that is still unknown.

@@ -1,11 +1,14 @@
 //! With automatic synchronization, the client uses the endpoints that the cluster's members advertise.
 
+use std::net::SocketAddr;
 use std::time::Duration;
 
-use gocore_etcd_core::ClientConfig;
+use gocore_etcd_core::{Client, ClientConfig};
+use gocore_etcd_tests::balancer::balance;
 use gocore_etcd_tests::{
-    Cluster, ClusterOptions, GrpcProxy, Log, Server, ServerOptions, eventually, needs, needs_etcd,
+    Cluster, ClusterOptions, GrpcProxy, Log, Proxy, Server, ServerOptions, eventually, needs, needs_etcd,
 };
+use tokio::sync::watch;
 
 use crate::fixtures::{WAIT_TIMEOUT, connect_with};
 
@@ -131,4 +134,66 @@ async fn the_member_list_of_an_isolated_member_changes_no_endpoints() {
     })
     .await;
     drop(client);
+}
+
+/// A client of a cluster's load balancers, once it has replaced them with the addresses that the members advertise.
+async fn client_that_has_left(balancers: impl IntoIterator<Item = SocketAddr>, cluster: &Cluster) -> Client {
+    let config = ClientConfig::new(balancers.into_iter().map(|address| address.to_string()));
+    let client = connect_with(config.auto_sync_interval(Some(INTERVAL))).await;
+    until_endpoints(&client, cluster.endpoints()).await;
+    client
+}
+
+async fn until_endpoints(client: &Client, mut expected: Vec<String>) {
+    expected.sort();
+    let has_them = async || {
+        let mut addresses: Vec<_> = client.status().endpoints.into_iter().map(|it| it.address).collect();
+        addresses.sort();
+        (addresses == expected).then_some(())
+    };
+    eventually(WAIT_TIMEOUT, "the client has these endpoints", has_them).await;
+}
+
+#[tokio::test]
+async fn a_client_returns_to_its_given_address_while_all_members_that_it_knows_are_gone() {
+    let cluster = Cluster::start(2).await;
+    let balancer = Proxy::start(cluster.server(0).address());
+    let client = client_that_has_left([balancer.address()], &cluster).await;
+    let accepted = balancer.traffic().accepted;
+    cluster.proxy(0).reset_and_refuse_connections();
+    let is_down = async || client.status().endpoints.iter().any(|it| it.state == "down").then_some(());
+    eventually(WAIT_TIMEOUT, "one endpoint is down", async || client.kv().get("/k").await.ok().and(is_down().await))
+        .await;
+    assert_eq!(balancer.traffic().accepted, accepted, "it is not needed while a member works");
+
+    cluster.proxy(1).reset_and_refuse_connections();
+    eventually(WAIT_TIMEOUT, "a read succeeds", async || client.kv().get("/k").await.ok()).await;
+    until_endpoints(&client, [cluster.endpoints(), vec![format!("http://{}", balancer.address())]].concat()).await;
+    cluster.proxy(1).end_fault();
+    until_endpoints(&client, cluster.endpoints()).await;
+}
+
+#[tokio::test]
+async fn given_addresses_where_another_cluster_answers_do_not_outvote_members_that_are_down() {
+    let (cluster, other) = (Cluster::start(2).await, Server::plain().await);
+    let (backend, log) = (watch::Sender::new(cluster.server(0).address()), Log::capture("gocore_etcd_core=warn"));
+    let mut balancers = Vec::new();
+    for _ in 0..3 {
+        let backend = backend.subscribe();
+        balancers.push(balance(([127, 0, 0, 1], 0).into(), move || *backend.borrow()).await);
+    }
+    let client = client_that_has_left(balancers.iter().map(|(address, _)| *address), &cluster).await;
+    let lock = client.lock("k", Duration::from_secs(300)).await.expect("lock");
+    backend.send_replace(other.address());
+    (0..2).for_each(|member| cluster.proxy(member).reset_and_refuse_connections());
+    // Six answers of each endpoint would replace the cluster.
+    let asked = async || (other.metrics().await.requests_of("Status") >= 3 * 7).then_some(());
+    eventually(2 * WAIT_TIMEOUT, "each address was asked seven times", asked).await;
+    until_endpoints(&client, cluster.endpoints()).await;
+    assert_eq!(log.lines(&["given address is not used", "another cluster answers"]).len(), 3);
+
+    backend.send_replace(cluster.server(0).address());
+    eventually(WAIT_TIMEOUT, "a read succeeds", async || client.kv().get("/k").await.ok()).await;
+    lock.unlock().await.expect("it is still held");
+    assert_eq!(other.metrics().await.requests_of("Range"), 0);
 }

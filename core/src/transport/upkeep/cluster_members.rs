@@ -47,7 +47,7 @@ impl AdvertisedAddresses {
 
 impl Transport {
     /// Lists the members every `interval`, until the task is dropped.
-    pub(in crate::transport) async fn sync_endpoints_with_members(self, interval: Duration, timeout: Duration) {
+    pub(in crate::transport) async fn sync_endpoints_with_members(&self, interval: Duration, timeout: Duration) {
         let mut other_clusters = HashSet::new();
         let mut has_warned = false;
         loop {

@@ -4,6 +4,7 @@
 //! May use all other folders of the transport.
 
 pub(super) mod cluster_members;
+pub(super) mod given_addresses;
 pub(super) mod host_names;
 pub(super) mod idle_probe;
 pub(super) mod member_status;
