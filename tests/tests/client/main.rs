@@ -24,6 +24,7 @@ mod outage;
 mod raw;
 mod readme;
 mod roles;
+mod rotation;
 mod runtime_end;
 mod slow_links;
 mod sync;

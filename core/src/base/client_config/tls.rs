@@ -16,6 +16,8 @@ mod material;
 mod material;
 #[cfg(feature = "tls")]
 mod pem;
+#[cfg(feature = "tls")]
+mod system_authorities;
 #[cfg(all(test, feature = "tls"))]
 mod tests;
 #[cfg(feature = "tls")]
@@ -98,7 +100,8 @@ impl TlsConfig {
     /// The CA certificates to trust, instead of the system's.
     ///
     /// The system's CA certificates come from its certificate store or, where they are set, from the environment
-    /// variables `SSL_CERT_FILE` and `SSL_CERT_DIR`. Set `ca` to depend on neither.
+    /// variables `SSL_CERT_FILE` and `SSL_CERT_DIR`. They are read again after a server's certificate was refused, at
+    /// most every 5 s; if that fails, the previous ones stay. Set `ca` to depend on neither.
     pub fn ca(mut self, ca: impl Into<Pem>) -> Self {
         self.ca = Some(ca.into());
         self

@@ -33,7 +33,7 @@
 //! | `{"do":"close"}` | `closed`, and the process exits |
 //!
 //! If the variable `GOCORE_ETCD_AGENT_CACHE` names a directory, the client has it as its `cache_dir` and is lazy: it
-//! starts without waiting for etcd.
+//! starts without waiting for etcd. For the Rust agent, `GOCORE_ETCD_AGENT_CA` may name the file of `tls.ca`.
 //!
 //! The program for the Go package go-core/etcd, in `tests/interop/go`, supports the commands that this package can
 //! execute. Only these two programs need `try_lock`, `leader`, `load_config`, `watch_config` and the field `document`.
@@ -43,12 +43,13 @@
 mod configuration;
 mod services;
 
+use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
 use gocore_etcd_core::{
     Candidacy, CandidacyState, Client, ClientConfig, Error, ErrorKind, Leader, Leadership, Lock, LockOptions,
-    Observation, Op, Result, Txn,
+    Observation, Op, Result, TlsConfig, Txn,
 };
 use gocore_etcd_tests::clock::boottime;
 use serde_json::{Value, json};
@@ -68,6 +69,9 @@ async fn main() {
     let mut config = ClientConfig::new(endpoints).prefix(prefix).dial_timeout(Duration::from_secs(15));
     if let Some(cache) = std::env::var_os("GOCORE_ETCD_AGENT_CACHE") {
         config = config.lazy(true).cache_dir(cache);
+    }
+    if let Some(ca) = std::env::var_os("GOCORE_ETCD_AGENT_CA") {
+        config = config.tls(TlsConfig::new().ca(PathBuf::from(ca)));
     }
     let client = match Client::connect(config).await {
         Ok(client) => client,

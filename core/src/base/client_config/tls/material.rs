@@ -13,7 +13,8 @@ use tower::BoxError;
 use zeroize::Zeroizing;
 
 use super::identity::certified_key;
-use super::pem::{certificates, private_key, roots, system_roots};
+use super::pem::{certificates, private_key, roots};
+use super::system_authorities::SystemAuthorities;
 use super::verifier::{ServerVerifier, provider};
 use super::{Pem, TlsConfig};
 
@@ -46,6 +47,8 @@ struct ConnectorReloader {
     config: TlsConfig,
     current: Mutex<CurrentConnector>,
     hasher: RandomState,
+    /// Not used if the configuration has its own authorities.
+    system: SystemAuthorities,
 }
 
 struct CurrentConnector {
@@ -89,7 +92,12 @@ impl Tls {
     {
         let connector = ConnectorReloader::connector(&self.reloader).await;
         let handshake = connector.connect(self.server_name.clone(), stream).await;
-        let stream = handshake.map_err(|error| self.reloader.config.with_hint(error))?;
+        let ConnectorReloader { config, system, .. } = &*self.reloader;
+        if config.ca.is_none() && matches!(handshake.as_ref().map_err(refusal), Err(Some(Error::InvalidCertificate(_))))
+        {
+            system.record_refusal();
+        }
+        let stream = handshake.map_err(|error| config.with_hint(error))?;
         match stream.get_ref().1.alpn_protocol() {
             Some(HTTP2) => Ok(stream),
             _ => Err("HTTP/2 was not negotiated".into()),
@@ -114,7 +122,27 @@ impl ConnectorReloader {
                 }
             }
         }
+        if let Some(turn) = this.system.begin_due_read() {
+            let reloader = Arc::clone(this);
+            let reload = move || {
+                let _turn = turn;
+                reloader.reload_system_authorities()
+            };
+            if let Err(why) = blocking::run(reload).await.unwrap_or_else(|failure| Err(failure.to_string())) {
+                tracing::warn!(target: LOG, why, "the system's authorities cannot be read; the previous ones stay");
+            }
+        }
         locked(&this.current).connector.clone()
+    }
+
+    /// Replaces only the authorities, so that it does not matter whether the client's own files are valid now.
+    fn reload_system_authorities(&self) -> Result<(), String> {
+        let verifier = ServerVerifier::new(provider(), self.system.read()?, Vec::new())?;
+        let mut current = locked(&self.current);
+        let mut config = ClientConfig::clone(current.connector.config());
+        config.dangerous().set_certificate_verifier(Arc::new(verifier));
+        current.connector = Arc::new(config).into();
+        Ok(())
     }
 
     /// Reads the files again. Returns true if they have changed; their new content is then used from now on.
@@ -129,7 +157,7 @@ impl ConnectorReloader {
         if problems.is_empty() && fingerprint == known {
             return Ok(false);
         }
-        let connector = self.config.connector(documents, &mut problems).filter(|_| problems.is_empty());
+        let connector = self.config.connector(documents, &self.system, &mut problems).filter(|_| problems.is_empty());
         let connector = connector.ok_or_else(|| problems.join("; "))?;
         *locked(&self.current) = CurrentConnector { connector, fingerprint };
         Ok(true)
@@ -143,18 +171,20 @@ impl TlsConfig {
         let documents = self.read(problems);
         let hasher = RandomState::new();
         let fingerprint = documents.fingerprint(&hasher);
-        let connector = self.connector(documents, problems);
+        let system = SystemAuthorities::default();
+        let connector = self.connector(documents, &system, problems);
         let server_name = self.server_name.as_ref().map(|name| server_name(name)).transpose();
         let server_name = server_name.map_err(|why| problems.push(format!("tls.server_name: {why}"))).ok()?;
         let current = Mutex::new(CurrentConnector { connector: connector?, fingerprint });
-        let reloader = Arc::new(ConnectorReloader { config: self.with_absolute_paths(), current, hasher });
+        let reloader = Arc::new(ConnectorReloader { config: self.with_absolute_paths(), current, hasher, system });
         (problems.len() == earlier_problems).then_some(TlsMaterial { reloader, server_name })
     }
 
     /// A connector for the present content of the files, which are not read again.
     pub(crate) fn load_connector(&self) -> Result<TlsConnector, String> {
         let mut problems = Vec::new();
-        self.connector(self.read(&mut problems), &mut problems).ok_or_else(|| problems.join("; "))
+        self.connector(self.read(&mut problems), &SystemAuthorities::default(), &mut problems)
+            .ok_or_else(|| problems.join("; "))
     }
 
     /// The same settings with absolute paths, because the files are read again later.
@@ -177,7 +207,12 @@ impl TlsConfig {
         Documents { ca: read("ca", &self.ca), cert: read("cert", &self.cert), key: read("key", &self.key) }
     }
 
-    fn connector(&self, documents: Documents, problems: &mut Vec<String>) -> Option<TlsConnector> {
+    fn connector(
+        &self,
+        documents: Documents,
+        system: &SystemAuthorities,
+        problems: &mut Vec<String>,
+    ) -> Option<TlsConnector> {
         let mut note = |field: &str, why: String| problems.push(format!("tls{field}: {why}"));
         // Appends the name of a document's file to a message about its content.
         let naming_file = |pem: &Option<Pem>, why: String| match pem.as_ref().and_then(Pem::file_name) {
@@ -190,9 +225,9 @@ impl TlsConfig {
             Some(pem) => certificates(&pem).map_err(|why| note(".ca", naming_file(&self.ca, why))).ok(),
         };
         let roots = match (&self.ca, &ca_certs) {
-            (None, _) => system_roots().map_err(|why| note("", why)).ok(),
+            (None, _) => system.read().map_err(|why| note("", why)).ok(),
             (Some(_), Some(ca_certs)) if !ca_certs.is_empty() => {
-                roots(ca_certs).map_err(|why| note(".ca", naming_file(&self.ca, why))).ok()
+                roots(ca_certs).map(Arc::new).map_err(|why| note(".ca", naming_file(&self.ca, why))).ok()
             }
             // The document could not be read, which was reported already.
             _ => None,
@@ -245,8 +280,7 @@ impl TlsConfig {
             Some(ca) => format!("the authorities in {} (tls.ca)", ca.name()),
             None => "the authorities of this system; name the right one in tls.ca".to_owned(),
         };
-        let refused = error.get_ref().and_then(|inner| inner.downcast_ref::<Error>());
-        let hint = match refused {
+        let hint = match refusal(&error) {
             Some(Error::InvalidCertificate(CertificateError::UnknownIssuer)) => {
                 format!("the server's certificate comes from none of {}", authorities())
             }
@@ -270,6 +304,11 @@ impl TlsConfig {
         };
         format!("{error}: {hint}").into()
     }
+}
+
+/// The error of rustls with which a handshake has failed, if any.
+fn refusal(error: &std::io::Error) -> Option<&Error> {
+    error.get_ref()?.downcast_ref()
 }
 
 fn server_name(name: &str) -> Result<ServerName<'static>, String> {

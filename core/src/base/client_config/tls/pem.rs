@@ -108,17 +108,6 @@ pub(super) fn roots(certificates: &[CertificateDer<'static>]) -> Result<RootCert
     Ok(roots)
 }
 
-pub(super) fn system_roots() -> Result<RootCertStore, String> {
-    let mut roots = RootCertStore::empty();
-    let found = rustls_native_certs::load_native_certs();
-    // An unreadable certificate does not affect the others.
-    if roots.add_parsable_certificates(found.certs).0 == 0 {
-        let causes: Vec<_> = found.errors.iter().map(ToString::to_string).collect();
-        return Err(format!("no certificates of authorities found in the system {}", causes.join("; ")));
-    }
-    Ok(roots)
-}
-
 pub(super) fn private_key(pem: &[u8]) -> Result<PrivateKeyDer<'static>, String> {
     // As in `certificates`, the parser's message could repeat a part of the key.
     PrivateKeyDer::from_pem_slice(pem).map_err(|_| "contains no private key that can be read".to_string())

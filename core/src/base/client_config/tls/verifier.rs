@@ -101,10 +101,10 @@ pub(super) struct ServerVerifier {
 impl ServerVerifier {
     pub(super) fn new(
         provider: Arc<CryptoProvider>,
-        roots: RootCertStore,
+        roots: impl Into<Arc<RootCertStore>>,
         configured: Vec<CertificateDer<'static>>,
     ) -> Result<Self, String> {
-        let webpki = WebPkiServerVerifier::builder_with_provider(Arc::new(roots), provider).build();
+        let webpki = WebPkiServerVerifier::builder_with_provider(roots.into(), provider).build();
         Ok(Self { webpki: webpki.map_err(|error| error.to_string())?, configured })
     }
 }
