@@ -41,7 +41,7 @@
 //! - [`Client::close`] releases everything that the client holds and leaves no task running.
 //!
 //! `docs/errors.md` in the repository lists all guarantees with their conditions, and `docs/performance.md` the
-//! costs of all operations.
+//! costs of the main operations.
 //!
 //! # Cancel safety
 //! Each async function documents what happens when its future is dropped. Keys that it may have left in etcd are

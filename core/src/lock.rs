@@ -142,8 +142,7 @@ impl Client {
     ///
     /// A reader cannot become a writer: it must unlock first. Each contender obeys its own limit. If limits differ,
     /// there are never more holders than the highest, and a contender with a higher limit can overtake one with a lower
-    /// limit. Readers count as holders, but obey no limit. The locks of the Go package and of version 0.2 act as
-    /// writers.
+    /// limit. Readers count as holders, but obey no limit. The locks of the Go package act as writers.
     ///
     /// Waiters with short timeouts can starve each other at an overloaded semaphore, because each counts as ahead while
     /// it waits. Use [`Client::try_lock_with`] there.

@@ -23,7 +23,7 @@ enum class UpdateKind : int32_t {
 
 /// What has happened to a key.
 enum class ChangeKind : int32_t {
-    /// There is no change at this index.
+    /// There is no change at this index: it is out of range, or the update is a snapshot.
     none = 0,
     put = GOCORE_ETCD_CHANGE_PUT,
     /// The key was deleted, or its lease ended.
@@ -59,7 +59,7 @@ public:
     /// The number of entries in a snapshot, or of changes.
     size_t size() const noexcept { return gocore_etcd_kv_update_len(get()); }
 
-    /// The kind of the change at `index`.
+    /// The kind of the change at `index`. ChangeKind::none for each key of a snapshot.
     ChangeKind change(size_t index) const noexcept
     {
         return static_cast<ChangeKind>(gocore_etcd_kv_update_change(get(), index));

@@ -37,7 +37,7 @@ pub(crate) fn run() -> Result<()> {
     wheel::check()
 }
 
-/// Compiles everything for macOS, where colleagues develop.
+/// Compiles everything for macOS.
 fn check_macos() -> Result<()> {
     add_target(MACOS)?;
     let mut clippy = Zig::get()?.cargo();

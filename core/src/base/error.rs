@@ -26,7 +26,7 @@ pub enum ErrorKind {
     AlreadyExists = 3,
     /// A condition of a write did not hold, because the data has changed: read again and retry.
     Conflict = 4,
-    /// Another client holds the lock or leadership.
+    /// Only in C: another client holds the lock or leadership. In Rust, a `try` call returns `None` instead.
     NotAcquired = 5,
     /// The session, lock or leadership is gone: stop the work that depends on it now.
     Lost = 6,

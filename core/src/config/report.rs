@@ -57,7 +57,7 @@ pub struct Report {
     pub stopped: bool,
     /// Whether the manager sets `ended` before it removes its report. Those of version 0.4 do not.
     pub announces_end: bool,
-    /// Whether the manager has ended in order. The report is removed next.
+    /// Whether the manager has ended cleanly. The report is removed next.
     pub ended: bool,
     /// The lease of the report's key.
     pub lease: i64,
@@ -171,7 +171,7 @@ impl Report {
     }
 }
 
-/// The last value of the report of a manager that ends in order.
+/// The last value of the report of a manager that ends cleanly.
 pub(super) fn marked_as_ended(value: &[u8]) -> Vec<u8> {
     let record = Record { ended: Some(true), ..serde_json::from_slice(value).unwrap_or_default() };
     serde_json::to_vec(&record).unwrap_or_default()

@@ -152,7 +152,7 @@ impl ReportWatch {
     }
 
     /// How often all reports were read. After the first time, that means that changes were missed: a report that is
-    /// gone may have ended in order.
+    /// gone may have exited cleanly.
     pub fn snapshots(&self) -> u64 {
         self.snapshots
     }

@@ -26,7 +26,7 @@ pub enum Outcome {
     Pending,
     /// The instance has skipped it, and reports on a later save.
     Superseded,
-    /// The instance has ended in order, without a decision.
+    /// The instance has exited cleanly, without a decision.
     Ended,
     /// Its report has expired: the instance has crashed, is frozen, or is cut off from etcd.
     Vanished,
@@ -153,7 +153,7 @@ impl Rollout {
     }
 
     /// The instances that reported at the save, and later ones that have decided on it or have vanished, sorted by id. A
-    /// decision stays when its instance ends in order or goes on to a later save.
+    /// decision stays when its instance exits cleanly or goes on to a later save.
     pub fn instances(&self) -> impl Iterator<Item = (&Report, Outcome)> {
         self.instances.values().filter(|it| it.counts()).map(|it| (&it.report, it.outcome()))
     }
