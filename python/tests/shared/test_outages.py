@@ -1,5 +1,6 @@
 """What the timeouts of calls do while etcd is unavailable, and what their errors say."""
 
+import socket
 import time
 from concurrent.futures import ThreadPoolExecutor
 
@@ -24,11 +25,13 @@ def impatient(api, etcd, prefix):
 
 
 def test_a_manager_names_the_failure_of_each_of_its_clients(client, etcd, make_manager, until):
-    unreachable = Client("127.0.0.1:1", lazy=True)
-    with unreachable:
+    not_listening = socket.socket()
+    not_listening.bind(("127.0.0.1", 0))
+    address = f"127.0.0.1:{not_listening.getsockname()[1]}"
+    with not_listening, Client(address, lazy=True) as unreachable:
         until(lambda: knows_of_the_outage(unreachable))
         manager = make_manager(path=None, source=client.config_source("a"), overlays=[unreachable.config_source("b")])
-        with pytest.raises(DeadlineExceededError, match=r"127\.0\.0\.1:1: .*refused") as raised:
+        with pytest.raises(DeadlineExceededError, match=f"{address}: .*refused") as raised:
             manager.read(timeout=0.3)
         assert f"{etcd.endpoint}: " not in str(raised.value)
 

@@ -208,6 +208,24 @@ async fn cplusplus_programs_share_locks_and_start_jobs_once() {
 }
 
 #[tokio::test]
+async fn the_result_of_a_job_waits_for_as_long_as_the_caller_says() {
+    const TIMEOUT: Duration = Duration::from_secs(120);
+    if !has_cplusplus() {
+        return;
+    }
+    let server = Server::plain().await;
+    let proxy = Proxy::start(server.address());
+    let mut program = Agent::spawn(compile("job_outage.cpp"), [proxy.endpoint()]);
+    program.expect("started", TIMEOUT).await;
+    proxy.reset_and_refuse_connections();
+    program.send(&json!({})).expect("it runs");
+    program.expect("outlasted", TIMEOUT).await;
+    proxy.end_fault();
+    program.send(&json!({})).expect("it runs");
+    assert!(program.wait(TIMEOUT).await.success(), "{}", program.last_lines());
+}
+
+#[tokio::test]
 async fn closing_waits_for_the_work_of_a_leader_and_mistakes_are_logged() {
     run_cplusplus_program("closing.cpp").await;
 }
