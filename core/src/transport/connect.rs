@@ -19,7 +19,6 @@ use super::endpoints::shared_state::SharedState;
 use super::handle::{Inner, Transport};
 use super::http2::connection::Connection;
 use super::http2::target::ConnectionSettings;
-use super::routing::picker::Picker;
 use super::routing::router::Router;
 use super::token::Tokens;
 use super::unary::retry::Call;
@@ -96,7 +95,7 @@ impl Transport {
         let settings = ConnectionSettings::new(config, resolved.tls);
         let tokens = Tokens::new(config.credentials.clone());
         let shared = SharedState::new(tokens, keyspace.probe_key().into_bytes(), config.dial_timeout);
-        let router = Arc::new(Router { picker: Picker::new(Arc::clone(&shared)), shared });
+        let router = Arc::new(Router::new(shared));
         let transport = Transport(Arc::new(Inner {
             router,
             connection_settings: settings,

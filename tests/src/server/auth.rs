@@ -103,6 +103,14 @@ impl Server {
         Server::start(ServerOptions::new().auth(auth)).await
     }
 
+    /// Gives the server another key for JWTs, which it uses after its next restart.
+    ///
+    /// # Panics
+    /// If the key cannot be written.
+    pub fn rotate_jwt_key(&self) {
+        std::fs::write(self.dir.path().join("jwt.secret"), "the next key").expect("the token key's file");
+    }
+
     /// Grants a permission to the user. It replaces an earlier one for the same range of keys.
     ///
     /// # Panics

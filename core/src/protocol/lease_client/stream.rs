@@ -144,7 +144,7 @@ impl KeepAliveTask {
                     let ended = match ended {
                         Ok(StreamEnd::Silent) => Err(self.set_aside(stream)),
                         Err(error)
-                            if error.kind() == ErrorKind::Unauthenticated && stream.may_try_token_elsewhere() =>
+                            if error.kind() == ErrorKind::Unauthenticated && stream.may_try_token_elsewhere(&error) =>
                         {
                             Err(Error::new(ErrorKind::Unavailable, "lease.keep_alive").with_source(error))
                         }

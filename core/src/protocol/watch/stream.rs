@@ -140,7 +140,7 @@ impl Task {
                 watch.set_connected(false);
             }
             if error.kind() == ErrorKind::Unauthenticated
-                && !placement.may_try_token_elsewhere()
+                && !placement.may_try_token_elsewhere(&error)
                 && let Err(error) = self.transport.refresh_token(token, Deadline::NEVER).await
             {
                 match error.kind() {

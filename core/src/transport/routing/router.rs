@@ -9,7 +9,7 @@
 
 use std::future::Future;
 use std::pin::{Pin, pin};
-use std::sync::Arc;
+use std::sync::{Arc, Mutex};
 
 use bytes::BytesMut;
 use http::{Extensions, HeaderMap, HeaderName, HeaderValue, Request, Response, request};
@@ -20,6 +20,8 @@ use tower::BoxError;
 use super::attempt::{Attempt, AttemptTarget};
 use super::guarded_body::{GuardedBody, abandoned_error};
 use super::picker::Picker;
+use crate::base::error::Error;
+use crate::base::sync::locked;
 use crate::transport::endpoints::connection_set::ConnectionSet;
 use crate::transport::endpoints::endpoint::{CheckReason, Endpoint};
 use crate::transport::endpoints::health::{EndpointId, HealthSignal, HealthState};
@@ -38,13 +40,28 @@ use crate::transport::wire::Method;
 pub(in crate::transport) struct Router {
     pub(in crate::transport) picker: Picker,
     pub(in crate::transport) shared: Arc<SharedState>,
+    /// The endpoint that has answered the last login.
+    token_issuer: Mutex<Option<EndpointId>>,
 }
 
 impl Router {
-    /// Records that the token of `attempt` was refused. Returns whether to try another member before a login. A member
-    /// forgets simple tokens when it restarts, so a rolling restart would otherwise cost a login for each member.
-    pub(in crate::transport) fn may_try_token_elsewhere(&self, attempt: &Attempt) -> bool {
-        let (Self { picker, shared }, token) = (self, self.shared.tokens.current());
+    pub(in crate::transport) fn new(shared: Arc<SharedState>) -> Self {
+        Self { picker: Picker::new(Arc::clone(&shared)), shared, token_issuer: Mutex::default() }
+    }
+
+    /// Records that etcd has answered this attempt at a login with a token.
+    pub(in crate::transport) fn record_login(&self, attempt: &Attempt) {
+        *locked(&self.token_issuer) = attempt.target().map(|target| target.endpoint.id());
+    }
+
+    /// Records that the token of `attempt` was refused with the message `why`. Returns whether to try another member
+    /// before a login. A member forgets simple tokens when it restarts, so a rolling restart would otherwise cost a login
+    /// for each member.
+    pub(in crate::transport) fn may_try_token_elsewhere(&self, attempt: &Attempt, why: &str) -> bool {
+        let (Self { picker, shared, .. }, token) = (self, self.shared.tokens.current());
+        if token.is_jwt() {
+            return self.may_try_jwt_at_issuer(attempt, why);
+        }
         let refused = attempt.target().filter(|target| target.token == token.version && token.raft_index().is_some());
         let Some(refused) = refused else { return false };
         shared.health().record_refused_token(refused.endpoint.id(), refused.token);
@@ -52,6 +69,24 @@ impl Router {
         let renewing = picker.affinity.renewing_endpoint().map(|id| picker.stream_rank(id));
         renewing.is_some_and(|rank| rank.state == HealthState::Healthy && !rank.refuses_token)
             || shared.health().may_know_token_elsewhere(refused.token)
+    }
+
+    /// As [`may_try_token_elsewhere`](Self::may_try_token_elsewhere), only for a JWT. While the signing key is rotated,
+    /// members refuse each other's tokens, so a login would help no more than a retry. Only the issuer is known to have
+    /// the right key, and is preferred until the next token.
+    pub(in crate::transport) fn may_try_jwt_at_issuer(&self, attempt: &Attempt, why: &str) -> bool {
+        let token = self.shared.tokens.current();
+        let is_valid = token.is_jwt() && !token.has_expired() && !error_class::is_old_auth_revision(why);
+        let refused = attempt.target().filter(|target| target.token == token.version && is_valid);
+        let Some((refused, issuer)) = refused.zip(*locked(&self.token_issuer)) else { return false };
+        if refused.endpoint.id() == issuer || self.shared.health().state(issuer) != HealthState::Healthy {
+            return false;
+        }
+        for other in self.picker.all().iter().filter(|endpoint| endpoint.id() != issuer) {
+            self.shared.health().record_refused_token(other.id(), token.version);
+        }
+        self.shared.tokens.plan_renewal_for_other_members(token.version);
+        true
     }
 
     /// Whether a stream was opened with a JWT that was replaced, or has expired. etcd logs a warning for each use after
@@ -67,8 +102,8 @@ impl Router {
     }
 
     /// As [`may_try_token_elsewhere`](Self::may_try_token_elsewhere), if the next stream would go to such a member.
-    pub(in crate::transport) fn may_open_stream_elsewhere(&self, attempt: &Attempt) -> bool {
-        self.may_try_token_elsewhere(attempt)
+    pub(in crate::transport) fn may_open_stream_elsewhere(&self, attempt: &Attempt, refusal: &Error) -> bool {
+        self.may_try_token_elsewhere(attempt, &refusal.to_string())
             && self
                 .picker
                 .pick_stream_endpoint(&[])

@@ -168,8 +168,8 @@ impl KeepAlive {
     }
 
     /// Call this if the stream's token was refused. Returns whether to open the next stream without a login.
-    pub(crate) fn may_try_token_elsewhere(&self) -> bool {
-        self.router.may_open_stream_elsewhere(&self.attempt)
+    pub(crate) fn may_try_token_elsewhere(&self, refusal: &Error) -> bool {
+        self.router.may_open_stream_elsewhere(&self.attempt, refusal)
     }
 
     /// Whether the next renewal needs a new stream, because etcd may soon refuse the token of this one. A token that has

@@ -35,12 +35,12 @@ impl Transport {
                 if error.kind() == ErrorKind::Unauthenticated { Code::Unauthenticated } else { Code::Unavailable };
             Status::new(code, error.to_string())
         })?;
-        let (shared, attempt) = (Arc::clone(&self.0.router.shared), Arc::<Attempt>::default());
+        let (router, attempt) = (self.router(), Arc::<Attempt>::default());
         let observed_attempt = Arc::clone(&attempt);
         // Our own calls and streams renew the token themselves. For these requests, a background task does it.
         let on_status = move |text: &str| {
-            if error_class::is_stale_token(text) {
-                shared.refused_raw_token.send_replace(observed_attempt.target().map(|target| target.token));
+            if error_class::is_stale_token(text) && !router.may_try_jwt_at_issuer(&observed_attempt, text) {
+                router.shared.refused_raw_token.send_replace(observed_attempt.target().map(|target| target.token));
             }
         };
         let class = TrafficClass::of_raw(request.uri().path());

@@ -30,7 +30,7 @@ impl Transport {
     pub(crate) async fn renew_lease(&self, id: i64, deadline: Deadline, sent: &AtomicBool) -> Result<i64> {
         self.log_in(OP, deadline).await?;
         let mut attempts = InFlightAttempts::new(None);
-        let (mut avoid, mut is_silent) = (Some(Vec::new()), false);
+        let (mut avoid, mut is_silent, mut may_keep_token) = (Some(Vec::new()), false, true);
         loop {
             if let Some(avoid) = avoid.take() {
                 attempts.make_room(true);
@@ -40,7 +40,14 @@ impl Transport {
             let silent_in_term = attempts.term().filter(|_| is_silent);
             tokio::select! {
                 biased;
-                (_, result) = attempts.next_finished() => match result {
+                (attempt, result) = attempts.next_finished() => match result {
+                    Err(error)
+                        if error.kind() == ErrorKind::Unauthenticated
+                            && std::mem::take(&mut may_keep_token)
+                            && self.0.router.may_open_stream_elsewhere(&attempt, &error) =>
+                    {
+                        avoid = Some(Vec::new());
+                    }
                     Err(error) if error.is_retryable() && !attempts.is_empty() => {
                         tracing::debug!(target: super::keep_alive_stream::LOG, %error, "a copy of a renewal failed");
                     }

@@ -22,7 +22,7 @@ use tonic::{Request, Response, Status, Streaming};
 use tonic_prost::{ProstCodec, ProstEncoder};
 
 use super::member_check;
-use crate::base::error::Result;
+use crate::base::error::{Error, Result};
 use crate::base::time::{Deadline, SuspendAwareInstant, jittered};
 use crate::transport::endpoints::health::{EndpointId, Health, HealthSignal, HealthState};
 use crate::transport::endpoints::traffic_class::{TrafficClass, WATCH};
@@ -127,8 +127,8 @@ pub(crate) struct StreamPlacement {
 
 impl StreamPlacement {
     /// Call this if the stream's token was refused. Returns whether to open the next stream without a login.
-    pub(crate) fn may_try_token_elsewhere(&self) -> bool {
-        self.transport.0.router.may_open_stream_elsewhere(&self.attempt)
+    pub(crate) fn may_try_token_elsewhere(&self, refusal: &Error) -> bool {
+        self.transport.0.router.may_open_stream_elsewhere(&self.attempt, refusal)
     }
 
     /// The version of the auth token that the stream was opened with. It does not change while the stream is open.

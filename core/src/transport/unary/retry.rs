@@ -154,7 +154,12 @@ impl Transport {
                 biased;
                 (attempt, result) = attempts.next_finished() => {
                     let status = match result {
-                        Ok(response) => return Outcome::Response(Ok(response)),
+                        Ok(response) => {
+                            if call.kind == CallKind::Login {
+                                self.0.router.record_login(&attempt);
+                            }
+                            return Outcome::Response(Ok(response));
+                        }
                         Err(status) => status,
                     };
                     let lacks_token = attempt.target().is_some_and(|target| target.lacks_token);
@@ -166,7 +171,7 @@ impl Transport {
                     }
                     if next == RetryDecision::NewToken {
                         token_refusals += 1;
-                        let works_elsewhere = self.0.router.may_try_token_elsewhere(&attempt);
+                        let works_elsewhere = self.0.router.may_try_token_elsewhere(&attempt, status.message());
                         if works_elsewhere && token_refusals < MAX_ATTEMPTS {
                             next = RetryDecision::Start;
                         }
