@@ -20,7 +20,8 @@ pub fn cargo(args: &[&str]) -> Command {
 /// Removes the variables that describe the current package from the environment of `command`. Build scripts such as
 /// ring's watch them. With them, cargo would rebuild everything, and the next build without them would do so again.
 pub fn remove_package_env(command: &mut Command) -> &mut Command {
-    let describes_package = |name: &str| name.starts_with("CARGO_PKG_") || name.starts_with("CARGO_MANIFEST_");
+    let describes_package =
+        |name: &str| name == "OUT_DIR" || name.starts_with("CARGO_PKG_") || name.starts_with("CARGO_MANIFEST_");
     for (name, _) in env::vars_os().filter(|(name, _)| name.to_str().is_some_and(describes_package)) {
         command.env_remove(name);
     }
