@@ -125,6 +125,15 @@ pub async fn without_timers<T>(future: impl Future<Output = T>) -> T {
     output
 }
 
+/// Whether `future` has not completed after [`SHORT_WAIT`] of real time. For use within [`without_timers`].
+pub async fn is_pending_for_a_while(future: impl Future) -> bool {
+    tokio::select! {
+        biased;
+        _ = future => false,
+        _ = tokio::task::spawn_blocking(|| std::thread::sleep(SHORT_WAIT)) => true,
+    }
+}
+
 /// Polls `future` at most `polls` times and for at most `within`. Returns None if it was dropped before it completed.
 pub async fn poll_at_most<F: Future>(future: F, polls: u32, within: Duration) -> Option<F::Output> {
     let mut future = pin!(future);

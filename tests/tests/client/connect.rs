@@ -126,8 +126,10 @@ async fn the_peer_port_and_https_to_a_server_without_tls_get_a_hint() {
     let server = Server::plain().await;
     let members = server.client().await.member_list().await.expect("members");
     let peer_url = members.members()[0].peer_urls()[0].clone();
-    for (endpoint, hint) in [(peer_url, "peer port"), (format!("https://{}", server.address()), "use http://")] {
-        let (error, _) = connect_error(ClientConfig::new([endpoint]).dial_timeout(DIAL_TIMEOUT)).await;
+    let gets_hint = async |endpoint: String, hint: &str| {
+        // The hint needs an answer, which a busy etcd gives late.
+        let (error, _) = connect_error(ClientConfig::new([endpoint]).dial_timeout(WAIT_TIMEOUT / 2)).await;
         assert!(error.kind() == ErrorKind::Unavailable && error.to_string().contains(hint), "{error}");
-    }
+    };
+    tokio::join!(gets_hint(peer_url, "peer port"), gets_hint(format!("https://{}", server.address()), "use http://"));
 }

@@ -1,13 +1,12 @@
 //! The costs of configurations, as the documentation states them, in (requests, Raft proposals).
 
-use std::time::Duration;
-
 use gocore_etcd_core::Range;
 use gocore_etcd_core::config::engine::Reports;
 use gocore_etcd_core::config::{Document, HistoryOptions, Manager, Map, Value};
 use gocore_etcd_tests::eventually;
+use gocore_etcd_tests::fixtures::{WAIT_TIMEOUT, without_timers};
 
-use crate::{MeteredServer, cost_of, warm_client};
+use crate::{MeteredServer, cost_of, cost_with_timers, warm_client};
 
 const PREFIX: &str = "/go-core/config/app/";
 
@@ -21,7 +20,7 @@ async fn a_load_is_at_most_one_request_for_a_thousand_leaves_and_no_proposal() {
     let server = MeteredServer::start().await;
     let source = warm_client(&server).await.config_source("app").expect("source");
     for (size, requests) in [(1000, 1), (3000, 2), (3001, 3)] {
-        source.save(&leaves(size, 1)).await.expect("save");
+        without_timers(Box::pin(source.save(&leaves(size, 1)))).await.expect("save");
         let cost = cost_of(&server, async || drop(source.load().await.expect("load")));
         assert_eq!(cost.await, (requests, 0), "{size} leaves");
     }
@@ -83,7 +82,7 @@ async fn a_watch_is_one_read_and_each_change_a_message_and_a_deletion_one_more_r
     assert_eq!(cost.await, (1, 0), "the watch is a message on the stream");
     let mut watch = watches.pop().expect("a watch");
     let is_watched = async || (server.metrics().await.watchers() == watchers + 1).then_some(());
-    eventually(Duration::from_secs(5), "it is watched", is_watched).await;
+    eventually(WAIT_TIMEOUT, "it is watched", is_watched).await;
 
     let mut values = 1..;
     let cost = cost_of(&server, async || {
@@ -103,7 +102,8 @@ async fn a_watch_is_one_read_and_each_change_a_message_and_a_deletion_one_more_r
     });
     assert_eq!(cost.await, (3, 3), "only the other source has to send its save twice");
 
-    let cost = cost_of(&server, async || {
+    // The check follows after a pause.
+    let cost = cost_with_timers(&server, async || {
         source.save(&leaves(1, 1)).await.expect("save");
         watch.next().await.expect("a change");
         client.kv().delete(Range::prefix(PREFIX)).await.expect("delete");
@@ -184,8 +184,7 @@ async fn a_report_is_one_proposal_for_each_change_and_none_otherwise() {
     assert_eq!(stored.kvs[0].version, 5, "the start and four saves");
     let cost = cost_of(&server, async || {
         manager.stop_watch();
-        let is_removed = async || client.kv().get(stored.kvs[0].key.clone()).await.ok()?.is_none().then_some(());
-        eventually(Duration::from_secs(10), "the report is removed", is_removed).await;
+        while client.kv().get(stored.kvs[0].key.clone()).await.expect("get").is_some() {}
     });
     assert_eq!(cost.await.1, 2, "the mark of an orderly end, and the revocation");
 }

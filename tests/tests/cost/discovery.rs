@@ -1,8 +1,7 @@
 //! The costs of discovery, as the documentation states them. `cost_of` returns (requests, Raft proposals).
 
-use std::time::Duration;
-
 use gocore_etcd_tests::eventually;
+use gocore_etcd_tests::fixtures::WAIT_TIMEOUT;
 
 use crate::{MeteredServer, cost_of, warm_client};
 
@@ -40,7 +39,7 @@ async fn a_watch_and_a_view_each_cost_one_read_and_then_one_message_per_event() 
     });
     assert_eq!(cost.await, (2, 0));
     let watched = async || (server.metrics().await.watchers() == before + 2).then_some(());
-    eventually(Duration::from_secs(5), "one watch each", watched).await;
+    eventually(WAIT_TIMEOUT, "one watch each", watched).await;
 
     let (watch, view) = &mut started[0];
     let before = server.events().await;

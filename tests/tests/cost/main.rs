@@ -1,6 +1,7 @@
 //! The costs of operations. Each is measured once, and its count is exact.
 //!
-//! These requests are left out, because the clock decides when they are sent:
+//! The timers of the clients stand still during an operation. Tests of quietness, renewals and retries need them, so
+//! these requests are left out, because the clock decides when they are sent:
 //! - health probes, which a client sends when it is idle and after a slow response
 //! - the copy of a request that still waits for its response
 //! - the question for etcd's version, which a client repeats if the answer was late
@@ -22,7 +23,7 @@ use gocore_etcd_core::{CandidacyState, Client};
 use gocore_etcd_tests::eventually;
 use gocore_etcd_tests::fixtures::WAIT_TIMEOUT;
 
-use crate::meter::{MeteredServer, cost_of};
+use crate::meter::{MeteredServer, cost_of, cost_with_timers};
 
 /// So long that no renewal is due during a test.
 const TTL: Duration = Duration::from_secs(600);
@@ -73,7 +74,7 @@ async fn a_held_lock_costs_a_message_each_third_of_its_ttl_and_nothing_else() {
     eventually(WAIT_TIMEOUT, "it is renewed", async || (renewals().await > 0).then_some(())).await;
     let (started, before) = (std::time::Instant::now(), renewals().await);
     // A fixed sleep, because nothing except renewals may happen.
-    let cost = cost_of(&server, async || tokio::time::sleep(TTL).await);
+    let cost = cost_with_timers(&server, async || tokio::time::sleep(TTL).await);
     assert_eq!(cost.await, (0, 0));
     let (messages, elapsed) = (renewals().await - before, started.elapsed());
     // The renewal interval has a jitter of 10%, and one renewal may fall just inside or outside the measured time.
@@ -118,7 +119,7 @@ async fn a_waiter_costs_nothing_and_a_hand_over_one_delete_and_one_read_however_
         eventually(WAIT_TIMEOUT, "the waiter watches", watching).await;
     }
     // A fixed sleep, because nothing may happen.
-    let cost = cost_of(&server, async || tokio::time::sleep(Duration::from_millis(300)).await);
+    let cost = cost_with_timers(&server, async || tokio::time::sleep(Duration::from_millis(300)).await);
     assert_eq!(cost.await, (0, 0), "no client sends anything while waiting");
 
     let mut owner = held;
@@ -203,7 +204,7 @@ async fn a_hundred_candidates_cost_nothing_while_they_wait_and_one_resignation_w
     let watching = async || (server.metrics().await.watchers() >= CANDIDATES + 2).then_some(());
     eventually(Duration::from_secs(20), "all wait", watching).await;
     // A fixed sleep, because nothing may happen.
-    let cost = cost_of(&server, async || tokio::time::sleep(Duration::from_millis(300)).await);
+    let cost = cost_with_timers(&server, async || tokio::time::sleep(Duration::from_millis(300)).await);
     assert_eq!(cost.await, (0, 0), "no client sends anything while waiting");
 
     let cost = cost_of(&server, async || {

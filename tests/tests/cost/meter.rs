@@ -1,7 +1,7 @@
 //! An etcd whose requests and Raft proposals are counted.
 
 use gocore_etcd_core::Client;
-use gocore_etcd_tests::fixtures::{WAIT_TIMEOUT, client};
+use gocore_etcd_tests::fixtures::{WAIT_TIMEOUT, client, without_timers};
 use gocore_etcd_tests::{Metrics, Proxy, Server, eventually};
 
 use crate::relay::{Relay, Requests};
@@ -56,8 +56,14 @@ impl MeteredServer {
         self.metrics().await.get("etcd_debugging_mvcc_events_total") as u64
     }
 
-    /// The requests and the number of proposals while the operation runs.
+    /// The requests and the number of proposals while the operation runs. The timers of the clients stand still, so
+    /// that a slow response causes no further request. The operation must wait for events only.
     pub(crate) async fn measure(&self, operation: impl AsyncFnOnce()) -> (Requests, u64) {
+        without_timers(Box::pin(self.measure_with_timers(operation))).await
+    }
+
+    /// As [`measure`](Self::measure), for what a client sends when time passes: nothing, renewals or retries.
+    pub(crate) async fn measure_with_timers(&self, operation: impl AsyncFnOnce()) -> (Requests, u64) {
         // The metric of proposals may be updated after the response. The Raft index never is.
         let mut direct = self.etcd.client().await;
         let before = direct.status().await.expect("status").raft_index();
@@ -68,9 +74,17 @@ impl MeteredServer {
     }
 }
 
-/// The numbers of requests and of proposals while the operation runs.
+/// The numbers of requests and of proposals while the operation runs, see [`MeteredServer::measure`].
 pub(crate) async fn cost_of(server: &MeteredServer, operation: impl AsyncFnOnce()) -> (u64, u64) {
-    let (mut requests, proposals) = server.measure(operation).await;
+    totals(server.measure(operation).await)
+}
+
+/// As [`cost_of`], while the timers of the clients run.
+pub(crate) async fn cost_with_timers(server: &MeteredServer, operation: impl AsyncFnOnce()) -> (u64, u64) {
+    totals(server.measure_with_timers(operation).await)
+}
+
+fn totals((mut requests, proposals): (Requests, u64)) -> (u64, u64) {
     println!("{requests:?}, {proposals} proposals");
     requests.remove("Status");
     (requests.values().sum(), proposals)

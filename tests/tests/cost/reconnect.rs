@@ -19,7 +19,7 @@ async fn reconnecting_costs_one_request_for_each_session_and_each_owned_or_await
     // The records of two sessions, the keys of three owners, and the waiter's predecessor.
     server.until_watchers(6).await;
 
-    let cost = server.measure(async || {
+    let cost = server.measure_with_timers(async || {
         proxy.drop_connections();
         server.until_requests_of("Range", 3).await;
         server.until_requests_of("LeaseTimeToLive", 1).await;

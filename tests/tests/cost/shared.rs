@@ -5,9 +5,9 @@ use std::time::{Duration, UNIX_EPOCH};
 
 use gocore_etcd_core::{LockOptions, OnceOptions};
 use gocore_etcd_tests::eventually;
-use gocore_etcd_tests::fixtures::WAIT_TIMEOUT;
+use gocore_etcd_tests::fixtures::{WAIT_TIMEOUT, without_timers};
 
-use crate::{MeteredServer, TTL, cost_of, warm_client};
+use crate::{MeteredServer, TTL, cost_of, cost_with_timers, warm_client};
 
 #[tokio::test]
 async fn a_reader_and_a_permit_cost_as_much_as_a_lock() {
@@ -48,9 +48,12 @@ async fn passing_on_a_permit_wakes_at_most_the_limit_however_many_wait() {
     // waiting reads twice.
     for (index, requests) in [(0, 2), (LIMIT as usize - 1, 2 + 2 * (u64::from(LIMIT) - 1))] {
         let watchers = server.metrics().await.watchers();
-        let cost = cost_of(&server, async || {
-            holders.remove(index).unlock().await.expect("unlock");
-            holders.push(acquired.recv().await.expect("the next").expect("lock"));
+        let cost = cost_with_timers(&server, async || {
+            without_timers(Box::pin(async {
+                holders.remove(index).unlock().await.expect("unlock");
+                holders.push(acquired.recv().await.expect("the next").expect("lock"));
+            }))
+            .await;
             server.until_requests(requests).await;
             server.until_watchers(watchers - u64::from(LIMIT)).await;
             // A fixed sleep, because nothing more may happen.

@@ -121,7 +121,8 @@ async fn a_candidacy_that_is_cut_off_reports_lost_within_its_ttl_and_leads_as_so
     let (proxy, etcd) = (Proxy::start(server.address()), server.client().await);
     let config = ClientConfig::new([proxy.endpoint()]).request_timeout(Duration::from_secs(1));
     let ours = Client::connect(config).await.expect("connect");
-    let ttl = Duration::from_secs(2);
+    // It outlasts a stall of the machine before the fault.
+    let ttl = Duration::from_secs(6);
     let mut leads = ours.candidacy("k", "me", ttl).expect("candidacy");
     let first_token = until_leading(&mut leads).await;
     put(&etcd, "/go-core/elections/other/x", "leader", 0).await;

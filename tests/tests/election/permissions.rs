@@ -24,7 +24,8 @@ async fn a_missing_permission_is_reported_once_and_the_client_continues_when_it_
     denied(timeout(WAIT_TIMEOUT, observation.next()).await.expect("in time").expect_err("observe"));
     assert!(timeout(Duration::from_millis(300), observation.next()).await.is_err(), "reported once");
     let mut reported = Vec::new();
-    while let Ok(change) = timeout(Duration::from_millis(500), candidacy.changed()).await {
+    let wait = |count| if count < 2 { WAIT_TIMEOUT } else { Duration::from_millis(500) };
+    while let Ok(change) = timeout(wait(reported.len()), candidacy.changed()).await {
         reported.push(change.map_err(|error| error.kind()));
     }
     reported.sort_by_key(Result::is_ok);

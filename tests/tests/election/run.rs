@@ -1,14 +1,16 @@
 //! Work that only the leader does.
 
 use std::ops::ControlFlow;
+use std::pin::pin;
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use gocore_etcd_core::{Client, ClientConfig, ErrorKind, Leadership};
+use gocore_etcd_tests::fixtures::{is_pending_for_a_while, without_timers};
 use gocore_etcd_tests::{Log, Proxy, Server, eventually};
 use tokio::sync::mpsc;
-use tokio::time::timeout;
+use tokio::time::{advance, timeout};
 
 use crate::fixtures::{TTL, WAIT_TIMEOUT, campaign_result, candidates, client_of, spawn_campaign, until_candidates};
 
@@ -181,12 +183,20 @@ async fn closing_keeps_the_leadership_until_the_work_reaches_an_await_or_the_tim
             }))
         });
         let leadership = leaderships.recv().await.expect("it leads");
-        timeout(Duration::from_millis(200), client.close()).await.expect_err("it waits");
-        assert!(!leadership.is_leader() && other.leader("k").await.expect("read").is_some());
-        if ends_in_time {
-            end_step.send(()).expect("the work waits");
-        }
-        client.close_within(Duration::from_secs(2)).await.expect("a second call shortens the wait");
+        // The test moves the clock, so that no limit passes because etcd is slow.
+        without_timers(async {
+            assert!(is_pending_for_a_while(client.close()).await, "it waits");
+            assert!(!leadership.is_leader() && other.leader("k").await.expect("read").is_some());
+            let mut closing = pin!(client.close_within(Duration::from_secs(2)));
+            assert!(is_pending_for_a_while(&mut closing).await);
+            if ends_in_time {
+                end_step.send(()).expect("the work waits");
+            } else {
+                advance(Duration::from_millis(1010)).await;
+            }
+            closing.await.expect("a second call shortens the wait");
+        })
+        .await;
         assert!(other.leader("k").await.expect("read").is_none());
         assert_eq!(log.lines(&["whose work still runs", leadership.key()]).len(), usize::from(!ends_in_time));
         end_step.send(()).ok();
