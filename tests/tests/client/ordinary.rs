@@ -46,16 +46,17 @@ async fn assert_quiet(options: ServerOptions, tls: Option<TlsConfig>) {
     };
     let metrics = &eventually(WAIT_TIMEOUT, "all streams have ended", are_all_ended).await - &before;
     assert!(metrics.requests_of("LeaseKeepAlive") >= 2);
-    if has_stalled {
-        return not_checked("that a healthy client is quiet", "the machine has stalled, so etcd was not healthy");
-    }
     // Every client can only cancel a watch stream.
     let failed: Vec<_> = metrics.failed_requests().into_iter().filter(|(method, _)| *method != "Watch").collect();
-    assert_eq!(failed, []);
     let is_about_us = |line: &&str| ["auth", "token", "user", "keepalive"].iter().any(|word| line.contains(word));
     let log = server.log();
     let warnings = log.lines().skip(log_before).filter(|line| !line.contains("took too long")).filter(is_about_us);
-    assert_eq!(warnings.collect::<Vec<_>>(), [""; 0]);
+    let noise = (failed, warnings.collect::<Vec<_>>());
+    if has_stalled && noise != (vec![], vec![]) {
+        println!("{noise:?}");
+        return not_checked("that a healthy client is quiet", "the machine has stalled, so etcd was not healthy");
+    }
+    assert_eq!(noise, (vec![], vec![]));
 }
 
 async fn notice_stalls(server: &Server, has_stalled: &mut bool) {
