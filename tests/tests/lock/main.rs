@@ -19,5 +19,7 @@ mod no_space;
 mod operators;
 mod restarts;
 mod restored;
+mod running_work;
 mod shared;
 mod unavailable;
+mod unnoticed;
