@@ -8,7 +8,7 @@ use gocore_etcd_release::cargo::cargo;
 
 use crate::etcd::Etcd;
 use crate::run::run_command;
-use crate::test::THREADS;
+use crate::test::{THREADS, no_proxy};
 
 /// How many rounds each random scenario runs per iteration. An ordinary test run has few.
 const ROUNDS: &str = "20";
@@ -38,7 +38,7 @@ pub(crate) fn run(options: &Options) -> Result<()> {
         println!("iteration {} with seed {seed}", iterations + 1);
         // Only the integration tests contain random scenarios.
         let mut test = cargo(&["test", "--locked", "--quiet", "--test", "*"]);
-        test.env("ETCD_BIN", &path).env("RUST_TEST_THREADS", THREADS);
+        test.env("ETCD_BIN", &path).env("RUST_TEST_THREADS", THREADS).env("no_proxy", no_proxy());
         test.env("GOCORE_ETCD_SEED", seed.to_string()).env("GOCORE_ETCD_ROUNDS", ROUNDS);
         test.env("GOCORE_ETCD_FAULTS", FAULTS).env("GOCORE_ETCD_EXITS", EXITS);
         run_command(test).with_context(|| {

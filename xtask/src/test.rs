@@ -34,6 +34,7 @@ pub(crate) fn run(args: &[String]) -> Result<()> {
     let not_run = tempfile::NamedTempFile::new()?;
     let with_env = |mut test: Command| {
         test.env("ETCD_BIN", &path).env("RUST_TEST_THREADS", THREADS).env("GOCORE_ETCD_NOT_RUN", not_run.path());
+        test.env("no_proxy", no_proxy());
         if all {
             test.env("GOCORE_ETCD_ALL", "1");
         }
@@ -57,6 +58,15 @@ pub(crate) fn run(args: &[String]) -> Result<()> {
         ])));
     }
     tested
+}
+
+/// The hosts that the tests reach without a proxy: those of the user, and the tests' own servers. Downloads still use it.
+pub(crate) fn no_proxy() -> String {
+    match env::var("no_proxy").or_else(|_| env::var("NO_PROXY")).unwrap_or_default().as_str() {
+        // curl takes this for all hosts only if it stands alone.
+        "*" => "*".to_owned(),
+        hosts => format!("{hosts},127.0.0.1,localhost").trim_start_matches(',').to_owned(),
+    }
 }
 
 /// The `cargo test` command. It runs in the workspace's root, so it tests the default members unless `args` name one.

@@ -58,7 +58,10 @@ async fn what_is_saved_is_loaded_and_only_its_owner_may_read_a_new_file() {
         "MaxConnections: 5\nserver:\n  hosts: [a, b]\n  port: 8080\n"
     );
     assert_eq!(fixture.mode(fixture.file()), 0o600);
-    assert_eq!(fixture.mode(fixture.file().parent().unwrap()), 0o750);
+    // A new directory shows which permissions the umask leaves.
+    let unmasked = fixture.directory.path().join("unmasked");
+    fs::create_dir(&unmasked).unwrap();
+    assert_eq!(fixture.mode(fixture.file().parent().unwrap()), 0o750 & fixture.mode(unmasked));
     let left = fs::read_dir(fixture.file().parent().unwrap()).unwrap().count();
     assert_eq!(left, 1, "no temporary file stays");
 }
