@@ -18,9 +18,15 @@ jobs:
           # The tests of `compat` break copies of a released commit.
           fetch-depth: 0
       - uses: ./.github/actions/setup
+      # The last one becomes the default. The wheel is tested with the other, too.
+      - uses: actions/setup-python@v6
+        with:
+          python-version: |
+            3.13
+            3.11
       # For the newest CPython and the free-threaded one.
       - uses: mamba-org/setup-micromamba@v2
-      - run: sudo apt-get install --yes abigail-tools fish libfmt-dev libgrpc++-dev valgrind zsh
+      - run: sudo apt-get install --yes abigail-tools clang fish libfmt-dev libgrpc++-dev valgrind zsh
       # For AddressSanitizer.
       - run: rustup toolchain install nightly --profile minimal --no-self-update
       - run: cargo xtask test --all

@@ -17,6 +17,7 @@ from gocore_etcd import aio
 from support.app_settings import ConfigDir, Settings
 from support.async_adapter import LoopThread
 from support.helpers import Proxy, Script
+from support.skips import pytest_make_collect_report, pytest_runtest_makereport  # noqa: F401 - hooks of pytest
 
 # A shell that runs pytest in the background makes it and its child processes ignore SIGINT. Then the tests of Ctrl-C
 # would wait forever.
@@ -48,8 +49,7 @@ def programs_without_version_warning(tmp_path_factory, monkeypatch):
 def needs_combined_gets(other_client):
     """Skip the test if etcd can panic at combined gets, so that the library sends none."""
     if other_client.cluster.status()[0].version in {f"3.5.{patch}" for patch in range(7)}:
-        skip = pytest.fail if os.environ.get("CI") == "true" else pytest.skip
-        skip("needs etcd 3.5.7 for combined gets")
+        pytest.skip("needs etcd 3.5.7 for combined gets")
 
 
 @pytest.fixture

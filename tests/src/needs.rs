@@ -15,7 +15,7 @@ use std::sync::{Arc, Mutex, OnceLock};
 use std::{fs, thread};
 
 use crate::python::Python;
-use crate::{Etcd, go, skip_or_fail_in_ci, skip_unsupported};
+use crate::{Etcd, go, skip_or_fail_in_ci};
 
 /// Returns from the test unless the machine has each [`Need`](crate::needs::Need).
 #[macro_export]
@@ -56,7 +56,7 @@ pub enum Need {
     Program(&'static str),
     /// A command line that succeeds.
     Command(&'static [&'static str]),
-    /// The permission to make the namespaces of this `unshare` command line. CI may lack it too.
+    /// The permission to make the namespaces of this `unshare` command line.
     Namespaces(&'static [&'static str]),
 }
 
@@ -77,10 +77,9 @@ impl Need {
     /// Whether it is missing. If so, this reports the current test as not run.
     ///
     /// # Panics
-    /// If it is missing with `CI=true`, except for [`Need::Namespaces`].
+    /// If it is missing with `CI=true`, see [`skip_or_fail_in_ci`].
     pub fn skips_test(self) -> bool {
-        let skip = if matches!(self, Need::Namespaces(_)) { skip_unsupported } else { skip_or_fail_in_ci };
-        self.missing().inspect(|why| skip(&current_test(), why)).is_some()
+        self.missing().inspect(|why| skip_or_fail_in_ci(&current_test(), why)).is_some()
     }
 
     fn try_out(self) -> Option<String> {

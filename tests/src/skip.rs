@@ -10,13 +10,21 @@ pub const REPORT_FILE_VARIABLE: &str = "GOCORE_ETCD_NOT_RUN";
 /// If this environment variable is set, tests that are omitted by default run too. `cargo xtask test --all` sets it.
 pub const RUN_ALL_ENV_VAR: &str = "GOCORE_ETCD_ALL";
 
+const ALLOWED_SKIPS: &str = include_str!("../data/allowed_skips.txt");
+
 /// Reports that `what` was not run because of `why`. The caller must return afterwards.
 ///
 /// # Panics
-/// With `CI=true`, where every test must run.
+/// With `CI=true`, unless `tests/data/allowed_skips.txt` lists it.
 pub fn skip_or_fail_in_ci(what: &str, why: &str) {
-    assert!(!is_ci(), "{what} was not run: {why}. With CI=true that is an error: install what is missing.");
-    record(&format!("{what}: {why}"));
+    let message = format!("{what}: {why}");
+    let mut allowed = ALLOWED_SKIPS.lines().filter(|line| !line.is_empty() && !line.starts_with('#'));
+    assert!(
+        !is_ci() || allowed.any(|line| message.contains(line)),
+        "{what} was not run: {why}. With CI=true that is an error: install what is missing, or list it in \
+         tests/data/allowed_skips.txt."
+    );
+    record(&message);
 }
 
 /// Whether the slow tests of special cases, which are omitted by default, run too.
@@ -41,12 +49,6 @@ pub fn skips_long_test_outside_ci(what: &str) -> bool {
 /// fixes for bugs in the expiry of leases. This is allowed in CI too.
 pub fn not_checked(what: &str, why: &str) {
     record(&format!("{what}: run, not checked: {why}"));
-}
-
-/// Reports that `what` was not run because it needs something that not every machine has, such as the permission to
-/// mount a file system. This is allowed in CI too.
-pub fn skip_unsupported(what: &str, why: &str) {
-    record(&format!("{what}: {why}"));
 }
 
 /// Whether `CI=true`.

@@ -1,5 +1,5 @@
 name: setup
-description: Installs Rust and Go, and updates apt's lists, from which the tests download packages.
+description: Installs Rust and Go, updates apt's lists, from which the tests download packages, and allows user namespaces.
 inputs:
   rust:
     description: The toolchain. It is pinned, because CI denies warnings and each new Rust adds some.
@@ -20,4 +20,8 @@ runs:
         cache: false
     - if: runner.os == 'Linux'
       run: sudo apt-get update
+      shell: bash
+    # Ubuntu refuses user namespaces by default. Some tests need them for their own mounts, process ids or clocks.
+    - if: runner.os == 'Linux'
+      run: sudo sysctl --ignore --write kernel.apparmor_restrict_unprivileged_userns=0
       shell: bash

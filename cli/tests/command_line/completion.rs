@@ -4,7 +4,7 @@ use std::io::Write;
 use std::path::Path;
 
 use gocore_etcd_tests::needs::Need;
-use gocore_etcd_tests::skip::skip_unsupported;
+use gocore_etcd_tests::skip::skip_or_fail_in_ci;
 use tokio::process::Command;
 
 use crate::shell::{CommandOutput, open_terminal, shown_until};
@@ -20,7 +20,7 @@ const CASES: [(&str, &str); 4] = [
 /// A shell that finds the program. None if it is not installed.
 fn shell(name: &'static str) -> Option<impl Fn() -> Command> {
     if let Some(why) = Need::Program(name).missing() {
-        skip_unsupported(&format!("the completion of {name}"), &why);
+        skip_or_fail_in_ci(&format!("the completion of {name}"), &why);
         return None;
     }
     let bin = Path::new(env!("CARGO_BIN_EXE_gocore-etcd")).parent().unwrap();

@@ -280,7 +280,7 @@ def test_a_call_follows_the_watches_to_members_that_have_no_leader_yet(etcd_clus
             etcd_cluster.start(given, other)
 
 
-@pytest.mark.skipif("GOCORE_ETCD_ALL" not in os.environ, reason="waits for the default timeout")
+@pytest.mark.skipif("GOCORE_ETCD_ALL" not in os.environ, reason="takes long; `cargo xtask test --all` runs it")
 def test_calls_without_a_timeout_fail_without_a_server():
     with reserved_port() as port, etcd3.client(*port.getsockname()) as old, ThreadPoolExecutor() as pool:
         for call in [pool.submit(each) for each in (old.defragment, old.hash, lambda: old.compact(1))]:

@@ -115,6 +115,11 @@ fn a_compiler_warns_of_each_statement_that_discards_what_it_has_acquired() {
     if !has_cplusplus() {
         return;
     }
+    let mut compilers = vec!["g++"];
+    match Need::Program("clang++").missing() {
+        None => compilers.push("clang++"),
+        Some(why) => gocore_etcd_tests::skip_or_fail_in_ci("clang's warnings of discarded results", &why),
+    }
     check_unless_cached("discards", file!(), || {
         let dir = tempfile::tempdir().expect("a directory");
         let source = dir.path().join("discards.cpp");
@@ -126,10 +131,7 @@ fn a_compiler_warns_of_each_statement_that_discards_what_it_has_acquired() {
         fs::write(&source, &text).expect("written");
         let discarding = 6..6 + DISCARDS.trim().lines().count();
         // Before version 17, clang knows C++23 only as 2b.
-        for (program, standard) in ["c++17", "c++2b"].iter().flat_map(|std| [("g++", std), ("clang++", std)]) {
-            if !Need::Program(program).is_met() {
-                continue;
-            }
+        for (program, standard) in compilers.iter().flat_map(|program| [(program, "c++17"), (program, "c++2b")]) {
             let mut command = compiler(program, standard);
             command.args(["-Wno-error", "-fsyntax-only"]).arg(&source).env("LC_ALL", "C");
             let output = command.output().expect("the compiler runs");

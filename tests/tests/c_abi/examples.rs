@@ -4,7 +4,7 @@ use std::fs;
 use std::process::Command;
 use std::time::{Duration, Instant};
 
-use gocore_etcd_tests::{Agent, Proxy, Server, skip_unsupported};
+use gocore_etcd_tests::{Agent, Proxy, Server, skip_or_fail_in_ci};
 
 use crate::fixtures::{compile, compile_with, has_cplusplus, root, run};
 
@@ -200,7 +200,7 @@ async fn the_example_of_a_service_takes_flags_and_is_listed_while_it_is_healthy(
 async fn calls_over_grpc_continue_in_cplusplus_while_an_instance_is_killed_and_another_comes() {
     let flags = Command::new("pkg-config").args(["--cflags", "--libs", "grpc++"]).output();
     let Some(flags) = flags.ok().filter(|output| output.status.success() && has_cplusplus()) else {
-        return skip_unsupported("the examples for gRPC in C++", "there is no grpc++");
+        return skip_or_fail_in_ci("the examples for gRPC in C++", "there is no grpc++");
     };
     let flags = String::from_utf8_lossy(&flags.stdout).into_owned();
     // The libraries come before the program on the command line, so the linker must not drop them as unused.

@@ -4,7 +4,7 @@ use std::process::Command;
 
 use gocore_etcd_tests::debian::unpack_package;
 use gocore_etcd_tests::python::Python;
-use gocore_etcd_tests::skip::{skip_unsupported, skips_long_test, skips_long_test_outside_ci};
+use gocore_etcd_tests::skip::{skip_or_fail_in_ci, skips_long_test, skips_long_test_outside_ci};
 
 use crate::fixtures::{compiler, has_cplusplus, root, run_successfully};
 
@@ -27,7 +27,7 @@ fn by_fmt() {
             compiler.args(["-DFMT_HEADER_ONLY", "-isystem"]).arg(package.join("usr/include"));
             compile_and_run(compiler);
         }
-        Err(why) => skip_unsupported(what, &format!("{why:#}")),
+        Err(why) => skip_or_fail_in_ci(what, &format!("{why:#}")),
     }
 }
 

@@ -110,7 +110,7 @@ async fn each_call_for_a_lease_is_one_request_and_only_granting_and_revoking_are
 async fn concurrent_gets_are_batched_32_per_request_with_no_proposal() {
     let server = MeteredServer::start().await;
     if server.etcd.etcd().version.panics_at_cancelled_read_txn() {
-        return gocore_etcd_tests::skip::skip_unsupported("combined gets", "this etcd can panic at them");
+        return gocore_etcd_tests::skip::skip_or_fail_in_ci("combined gets", "this etcd can panic at them");
     }
     let client = server.client().await;
     let requests_and_proposals = cost_of(&server, async || {

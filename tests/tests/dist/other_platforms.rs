@@ -7,7 +7,7 @@ use gocore_etcd_release::dist;
 use gocore_etcd_release::platform::Platform;
 use gocore_etcd_release::zig::Zig;
 use gocore_etcd_tests::skip::skips_long_test;
-use gocore_etcd_tests::{debian, skip_unsupported};
+use gocore_etcd_tests::{debian, skip_or_fail_in_ci};
 
 use crate::{UserMachine, example_source, packages_dir, run_checked};
 
@@ -45,12 +45,12 @@ pub(crate) fn emulator() -> PathBuf {
 /// packages that the tests build themselves are not for Arm.
 pub(crate) fn can_run(platform: Platform, what: &str) -> bool {
     if env::consts::ARCH != "x86_64" {
-        skip_unsupported(what, "this machine is not x86-64");
+        skip_or_fail_in_ci(what, "this machine is not x86-64");
         return false;
     }
     let is_there = packages_dir().join(format!("{}.tar.gz", dist::name(platform))).exists();
     if !is_there {
-        skip_unsupported(what, "only with GOCORE_ETCD_DIST, the directory of a release for all platforms");
+        skip_or_fail_in_ci(what, "only with GOCORE_ETCD_DIST, the directory of a release for all platforms");
     }
     is_there
 }

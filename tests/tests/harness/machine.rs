@@ -18,6 +18,7 @@ fn a_tool_that_exists_but_does_not_work_is_a_named_skip_or_an_error_in_ci() {
         match tool.as_str() {
             "gcc" => needs!(Sanitizer("thread")),
             "python3" => needs!(Python),
+            "unshare" => needs!(Namespaces(needs::OWN_MOUNTS)),
             _ => needs_etcd!("3.5.7", "combined gets"),
         }
         panic!("the test was not skipped");
@@ -26,6 +27,7 @@ fn a_tool_that_exists_but_does_not_work_is_a_named_skip_or_an_error_in_ci() {
         ("gcc", "echo cannot find libtsan.so.2 >&2; exit 1", "gcc fails: cannot find libtsan.so.2"),
         ("gcc", "echo '#!/bin/false' >\"$4\"; chmod +x \"$4\"", "a program with -fsanitize=thread fails"),
         ("python3", "echo False 3.9.2", "python3 is 3.9.2, older than 3.11"),
+        ("unshare", "echo Operation not permitted >&2; exit 1", "unshare fails: Operation not permitted"),
         ("etcd", "echo etcd Version: 3.5.6", "needs etcd 3.5.7 for combined gets"),
     ] {
         for is_ci in [false, true] {
@@ -43,6 +45,22 @@ fn a_tool_that_exists_but_does_not_work_is_a_named_skip_or_an_error_in_ci() {
             assert!(said.contains(NAME) && said.contains(why), "{said}");
         }
     }
+}
+
+#[test]
+fn a_listed_skip_is_reported_and_allowed_in_ci() {
+    const NAME: &str = "machine::a_listed_skip_is_reported_and_allowed_in_ci";
+    if env::var_os(BROKEN_TOOL).is_some() {
+        needs!(Program("zsh"));
+        panic!("the test was not skipped");
+    }
+    let dir = tempfile::tempdir().expect("a directory");
+    let report = dir.path().join("report");
+    let mut test = Command::new(env::current_exe().expect("this program"));
+    test.args(["--exact", NAME, "--test-threads=2"]).env(BROKEN_TOOL, "zsh").env("PATH", dir.path());
+    let output = test.env("CI", "true").env(REPORT_FILE_VARIABLE, &report).output().expect("it runs");
+    assert!(output.status.success(), "{output:?}");
+    assert_eq!(fs::read_to_string(report).expect("a skip"), format!("{NAME}: there is no zsh\n"));
 }
 
 #[test]

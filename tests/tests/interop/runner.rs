@@ -14,9 +14,7 @@ use gocore_etcd_tests::agents::{Artifacts, Language, Program, Programs};
 use gocore_etcd_tests::c::built_for_tests;
 use gocore_etcd_tests::process::{Event, LastLines};
 use gocore_etcd_tests::skip::skips_long_test_outside_ci;
-use gocore_etcd_tests::{
-    Agent, Etcd, Server, ServerOptions, eventually, fixtures, skip_or_fail_in_ci, skip_unsupported,
-};
+use gocore_etcd_tests::{Agent, Etcd, Server, ServerOptions, eventually, fixtures, skip_or_fail_in_ci};
 use serde_json::{Value, json};
 use tokio::sync::Semaphore;
 use tokio::time::timeout;
@@ -166,16 +164,11 @@ static ETCDS: LazyLock<Vec<Etcd>> = LazyLock::new(|| {
     if skips_long_test_outside_ci("the library on etcd 3.4, 3.5 and 3.6, which must be built or downloaded") {
         return etcds;
     }
-    for line in ["3.6", "3.5"] {
+    for line in ["3.6", "3.5", "3.4"] {
         match Etcd::of_release_line(line) {
             Ok(etcd) => etcds.push(etcd),
             Err(why) => skip_or_fail_in_ci(&format!("the library on etcd {line}"), &why),
         }
-    }
-    match Etcd::of_release_line("3.4") {
-        Ok(etcd) => etcds.push(etcd),
-        // etcd 3.4 cannot be built with Go, and not every machine has a package, so this is allowed in CI.
-        Err(why) => skip_unsupported("the library on etcd 3.4", &why),
     }
     etcds
 });

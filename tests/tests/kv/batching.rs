@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use gocore_etcd_core::{Client, Error, ErrorKind, KeyValue, Kv};
 use gocore_etcd_tests::fixtures::client;
-use gocore_etcd_tests::skip::skip_unsupported;
+use gocore_etcd_tests::fixtures::without_timers;
 use gocore_etcd_tests::{Etcd, Proxy, Server, ServerOptions, eventually, skip_or_fail_in_ci};
 use tokio::task::JoinSet;
 
@@ -45,7 +45,7 @@ async fn assert_all_succeed(gets: JoinSet<(usize, GetResult)>) {
 fn combines_gets(server: &Server) -> bool {
     let may_panic = server.etcd().version.panics_at_cancelled_read_txn();
     if may_panic {
-        skip_unsupported("combined gets", "this etcd can panic at them");
+        skip_or_fail_in_ci("combined gets", "this etcd can panic at them");
     }
     !may_panic
 }
@@ -73,9 +73,9 @@ async fn concurrent_gets_share_a_request_and_each_has_its_own_result() {
     }
     put_numbered_keys(&client, GET_COUNT).await;
     let before = server.metrics().await;
-    assert_all_succeed(start_gets(&client.kv(), GET_COUNT)).await;
+    without_timers(assert_all_succeed(start_gets(&client.kv(), GET_COUNT))).await;
     let delta = &server.metrics().await - &before;
-    // tests/cost checks the exact numbers. Here, a request without a response for a second may be sent again.
+    // tests/cost checks the exact numbers.
     assert!(delta.requests_of("Range") < 10 && delta.requests_of("Txn") >= 3, "{:?}", delta.requests());
 }
 
@@ -124,7 +124,7 @@ async fn a_server_that_takes_fewer_operations_is_asked_for_fewer() {
         assert_all_succeed(start_gets(&client.kv(), 1 + MAX_GETS)).await;
     }
     let before = server.metrics().await;
-    assert_all_succeed(start_gets(&client.kv(), 1 + MAX_GETS)).await;
+    without_timers(assert_all_succeed(start_gets(&client.kv(), 1 + MAX_GETS))).await;
     let delta = &server.metrics().await - &before;
     assert!(delta.requests_of("Txn") >= (MAX_GETS / MAX_TXN_OPS) as u64, "{:?}", delta.requests());
     assert!(delta.requests_of("Range") < 10, "nothing was refused: {:?}", delta.requests());
@@ -177,7 +177,7 @@ async fn after_large_values_gets_share_no_requests_for_a_while() {
     assert!(first.expect("get").is_none() && one.expect("get").is_some() && other.expect("get").is_some());
     // Two of these values are too large for one request.
     let before = server.metrics().await;
-    assert_all_succeed(start_gets(&kv, 1 + MAX_GETS)).await;
+    without_timers(assert_all_succeed(start_gets(&kv, 1 + MAX_GETS))).await;
     let delta = &server.metrics().await - &before;
     assert!(delta.requests_of("Range") > MAX_GETS as u64, "{:?}", delta.requests());
     // After 1,000 gets, they share requests again.
@@ -185,7 +185,7 @@ async fn after_large_values_gets_share_no_requests_for_a_while() {
         assert_all_succeed(start_gets(&kv, 1 + MAX_GETS)).await;
     }
     let before = server.metrics().await;
-    assert_all_succeed(start_gets(&kv, 1 + MAX_GETS)).await;
+    without_timers(assert_all_succeed(start_gets(&kv, 1 + MAX_GETS))).await;
     let delta = &server.metrics().await - &before;
     assert!(delta.requests_of("Range") < 10 && delta.requests_of("Txn") >= 1, "{:?}", delta.requests());
 }

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use etcd_client::{AlarmAction, AlarmOptions, AlarmType, DeleteOptions};
 use gocore_etcd_core::{Client, ErrorKind};
-use gocore_etcd_tests::{Server, ServerOptions, skip_unsupported};
+use gocore_etcd_tests::{Server, ServerOptions, skip_or_fail_in_ci};
 use tokio::task::JoinSet;
 use tokio::time::timeout;
 
@@ -54,7 +54,7 @@ async fn free_space(etcd: &etcd_client::Client) {
 async fn a_full_etcd_keeps_owners_refuses_new_ones_and_works_again_when_it_has_space() {
     let server = Server::start(ServerOptions::new().quota_backend_bytes(2 << 20)).await;
     if !server.etcd().has_lease_fixes() {
-        return skip_unsupported("a full etcd", "this old version then refuses even a delete in a transaction");
+        return skip_or_fail_in_ci("a full etcd", "this old version then refuses even a delete in a transaction");
     }
     let (ours, other, etcd) = (client_of(&server).await, client_of(&server).await, server.client().await);
     let mut contending = Vec::new();

@@ -2,19 +2,18 @@
 
 mod package;
 mod readme;
-mod sources;
 
 use std::path::Path;
 use std::process::Command;
 
 use gocore_etcd_tests::python::Python;
-use gocore_etcd_tests::{Etcd, skip_unsupported};
+use gocore_etcd_tests::{Etcd, skip_or_fail_in_ci};
 
 /// How many processes pytest uses, each with its own etcd. The tests mostly wait.
 const PROCESSES: &str = "4";
 
-/// Runs pytest over the package's tests.
-fn pytest(python: &Python) {
+/// Runs pytest over the package's tests. `place` follows the name of each skipped test in the report.
+fn pytest(python: &Python, place: &str) {
     let dir = tempfile::tempdir().expect("a directory");
     let tests = Path::new(env!("CARGO_MANIFEST_DIR")).join("../python/tests");
     let mut pytest = python.command();
@@ -27,9 +26,12 @@ fn pytest(python: &Python) {
     pytest.env("GOCORE_ETCD_ORIGINAL_ETCD3", original.path());
     // pytest cuts its summary at the width of the terminal.
     pytest.env("COLUMNS", "400");
+    // The skips are judged below, together with their place.
+    pytest.env_remove("CI");
     let output = run_checked(pytest);
     for (test, why) in output.lines().filter_map(|line| line.strip_prefix("SKIPPED ")?.split_once(" - ")) {
-        skip_unsupported(test.rsplit("::").next().unwrap_or(test), why.trim_start_matches("Skipped: "));
+        let test = test.rsplit("::").next().unwrap_or(test);
+        skip_or_fail_in_ci(&format!("{test}{place}"), why.trim_start_matches("Skipped: "));
     }
 }
 

@@ -5,9 +5,12 @@ use std::path::{Path, PathBuf};
 
 use gocore_etcd_tests::python::{self, Python};
 use gocore_etcd_tests::skip::skips_long_test;
-use gocore_etcd_tests::{needs, skip_unsupported};
+use gocore_etcd_tests::{needs, skip_or_fail_in_ci};
 
 use crate::pytest;
+
+/// `tests/data/allowed_skips.txt` allows the skips with these words.
+const ELSEWHERE: &str = " on another Python";
 
 #[test]
 fn the_installed_wheel_passes_pytest() {
@@ -16,7 +19,7 @@ fn the_installed_wheel_passes_pytest() {
     let module_path =
         python.output(["-c", "import gocore_etcd; print(gocore_etcd.__file__)"]).expect("it can be imported");
     assert!(module_path.contains("site-packages"), "{module_path}");
-    pytest(&python);
+    pytest(&python, "");
 }
 
 /// One wheel works with all interpreters. They differ in how they and asyncio shut down.
@@ -28,12 +31,12 @@ fn the_same_wheel_works_with_the_other_interpreters_of_the_machine() {
     needs!(Python);
     let other_pythons = Python::other_versions();
     if other_pythons.is_empty() {
-        return skip_unsupported("the wheel on other Pythons", "this machine has one that it supports");
+        return skip_or_fail_in_ci("the wheel on other Pythons", "this machine has one that it supports");
     }
     let dir = tempfile::tempdir().expect("a directory");
     let wheel = python::wheel("dev", dir.path()).unwrap_or_else(|why| panic!("{why:#}"));
     for other in other_pythons {
-        pytest(&other.install(&wheel, &dir.path().join("env")).unwrap_or_else(|why| panic!("{why:#}")));
+        pytest(&other.install(&wheel, &dir.path().join("env")).unwrap_or_else(|why| panic!("{why:#}")), ELSEWHERE);
     }
 }
 
@@ -58,9 +61,12 @@ fn pytest_with<E: Display>(
     needs!(Python);
     let python = match install() {
         Ok(python) => python,
-        Err(why) => return skip_unsupported(what, format!("{why:#}").lines().next().unwrap_or_default()),
+        Err(why) => return skip_or_fail_in_ci(what, format!("{why:#}").lines().next().unwrap_or_default()),
     };
     let dir = tempfile::tempdir().expect("a directory");
     let wheel = build(&python, dir.path()).unwrap_or_else(|why| panic!("{why:#}"));
-    pytest(&python.install_with_own_tools(&wheel, &dir.path().join("env")).unwrap_or_else(|why| panic!("{why:#}")));
+    pytest(
+        &python.install_with_own_tools(&wheel, &dir.path().join("env")).unwrap_or_else(|why| panic!("{why:#}")),
+        ELSEWHERE,
+    );
 }

@@ -1,7 +1,7 @@
 //! A watch continues from its revision, unless etcd has shown that the next changes are gone.
 
 use gocore_etcd_core::{ClientConfig, WatchOptions};
-use gocore_etcd_tests::skip::skip_unsupported;
+use gocore_etcd_tests::skip::skip_or_fail_in_ci;
 use gocore_etcd_tests::{Cluster, ClusterOptions, Log};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
@@ -100,7 +100,7 @@ async fn a_creation_that_waits_behind_the_changes_of_another_watch_is_not_given_
 async fn a_quiet_watch_outlasts_a_compaction_also_beside_a_busy_one_and_one_that_starts_in_the_future() {
     let server = Server::plain().await;
     if !server.etcd().version.has_watch_fixes() {
-        return skip_unsupported("a quiet watch and a compaction", "this etcd lacks fixes of its watches");
+        return skip_or_fail_in_ci("a quiet watch and a compaction", "this etcd lacks fixes of its watches");
     }
     let proxy = Proxy::start(server.address());
     let (watching, writing) = (client([proxy.endpoint()]).await, client_of(&server).await);
@@ -135,7 +135,7 @@ async fn a_quiet_watch_outlasts_a_compaction_also_beside_a_busy_one_and_one_that
 async fn a_compaction_at_the_next_revision_loses_nothing_not_even_a_delete() {
     let server = Server::plain().await;
     if !server.etcd().version.has_watch_fixes() {
-        return skip_unsupported("a compaction at a watch's next revision", "this etcd lacks fixes of its watches");
+        return skip_or_fail_in_ci("a compaction at a watch's next revision", "this etcd lacks fixes of its watches");
     }
     let proxy = Proxy::start(server.address());
     let (watching, writing) = (client([proxy.endpoint()]).await, client_of(&server).await);

@@ -23,7 +23,8 @@ def breaks(old: Tree, new: Tree) -> Iterator[str]:
     print("running the release's Python tests ...", file=sys.stderr)
     with tempfile.TemporaryDirectory() as folder:
         options = ["--color=no", "-rfE", "--numprocesses=4"]
-        env = {"ETCD_BIN": etcd, "PYTHONPATH": "", "LC_ALL": "C.UTF-8"}
+        # With CI=true, a skipped test would count as a break.
+        env = {"ETCD_BIN": etcd, "PYTHONPATH": "", "LC_ALL": "C.UTF-8", "CI": "false"}
         result = run(python, "-m", "pytest", *options, _public_tests(old), cwd=Path(folder), env=env, check=False)
     _LOG.write_text(result.stdout + result.stderr)
     summary = result.stdout.rpartition(" short test summary info ")[2]

@@ -21,6 +21,9 @@ const THREADS: &str = "4";
 /// The programs that take longest. They start first.
 const LONGEST: [&str; 7] = ["c_abi", "python", "client", "demo", "languages", "interop", "lock"];
 
+/// The program whose tests compile with optimization. Beside it, a lease could expire for lack of CPU time.
+const RUNS_ALONE: &str = "--test optimized";
+
 /// The examples in the documentation. Cargo compiles them when they run.
 const DOCTESTS: &str = "--doc";
 
@@ -43,41 +46,50 @@ pub(super) fn all(with_env: impl Fn(Command) -> Command + Sync) -> Result<(Resul
     let test = |arg: &str| command(&[arg.to_owned()]);
     let mut programs: Vec<_> =
         build_and_collect_messages(&mut test("--no-run"), &[])?.iter().filter_map(program).collect();
-    let rank = |name: &str| LONGEST.iter().position(|long| name == format!("--test {long}"));
-    programs.sort_by_key(|(name, _)| rank(name).unwrap_or(LONGEST.len()));
     programs.push((DOCTESTS.to_owned(), test(DOCTESTS)));
-    let waiting = Mutex::new(programs.into_iter());
     let result = Mutex::new((Ok(()), Failures::default()));
+    schedule(programs, |name, command| {
+        let mut command = with_env(command);
+        command.env("RUST_TEST_THREADS", THREADS);
+        // Several packages have a `--lib`.
+        let dir = command.get_current_dir().and_then(Path::file_name).filter(|_| name == "--lib");
+        let dir = dir.map(|dir| format!("{}, ", dir.display())).unwrap_or_default();
+        let started = Instant::now();
+        let mut outcome = run(command, |_| {});
+        if let Ok((status, output)) = &mut outcome
+            && !status.success()
+            && name != DOCTESTS
+        {
+            output.push(format!("error: test failed, to rerun pass `{name}`"));
+        }
+        let mut result = result.lock().unwrap_or_else(PoisonError::into_inner);
+        println!("$ cargo xtask test {name}    # {dir}{:.0?}", started.elapsed());
+        for line in outcome.iter().flat_map(|(_, output)| output) {
+            println!("{line}");
+        }
+        let outcome = record_failures(name, outcome, &mut result.1);
+        result.0 = std::mem::replace(&mut result.0, Ok(())).and(outcome);
+    });
+    Ok(result.into_inner().unwrap_or_else(PoisonError::into_inner))
+}
+
+/// Calls `run` for each named program: for several at a time, and at last for the one that runs alone.
+fn schedule<T: Send>(programs: Vec<(String, T)>, run: impl Fn(&str, T) + Sync) {
+    let (alone, mut together): (Vec<_>, Vec<_>) = programs.into_iter().partition(|(name, _)| name == RUNS_ALONE);
+    let rank = |name: &str| LONGEST.iter().position(|long| name == format!("--test {long}"));
+    together.sort_by_key(|(name, _)| rank(name).unwrap_or(LONGEST.len()));
+    let waiting = Mutex::new(together.into_iter());
     let next = || waiting.lock().unwrap_or_else(PoisonError::into_inner).next();
     thread::scope(|scope| {
         for _ in 0..PARALLEL_PROGRAMS {
             scope.spawn(|| {
-                while let Some((name, command)) = next() {
-                    let mut command = with_env(command);
-                    command.env("RUST_TEST_THREADS", THREADS);
-                    // Several packages have a `--lib`.
-                    let dir = command.get_current_dir().and_then(Path::file_name).filter(|_| name == "--lib");
-                    let dir = dir.map(|dir| format!("{}, ", dir.display())).unwrap_or_default();
-                    let started = Instant::now();
-                    let mut outcome = run(command, |_| {});
-                    if let Ok((status, output)) = &mut outcome
-                        && !status.success()
-                        && name != DOCTESTS
-                    {
-                        output.push(format!("error: test failed, to rerun pass `{name}`"));
-                    }
-                    let mut result = result.lock().unwrap_or_else(PoisonError::into_inner);
-                    println!("$ cargo xtask test {name}    # {dir}{:.0?}", started.elapsed());
-                    for line in outcome.iter().flat_map(|(_, output)| output) {
-                        println!("{line}");
-                    }
-                    let outcome = record_failures(&name, outcome, &mut result.1);
-                    result.0 = std::mem::replace(&mut result.0, Ok(())).and(outcome);
+                while let Some((name, program)) = next() {
+                    run(&name, program);
                 }
             });
         }
     });
-    Ok(result.into_inner().unwrap_or_else(PoisonError::into_inner))
+    alone.into_iter().for_each(|(name, program)| run(&name, program));
 }
 
 /// The test program that a message of cargo reports, with the arguments with which `cargo xtask test` runs it again.
@@ -135,6 +147,19 @@ mod tests {
     use serde_json::json;
 
     use super::*;
+
+    #[test]
+    fn what_compiles_with_optimization_starts_after_all_other_programs_have_ended() {
+        assert!(gocore_etcd_release::paths::workspace().join("tests/tests/optimized/main.rs").exists());
+        let names = ["--test optimized", "--lib", "--test lock", "--test kv", "--test election", DOCTESTS];
+        let ended = Mutex::new(0);
+        schedule(names.map(|name| (name.to_owned(), ())).into(), |name, ()| {
+            let mut ended = ended.lock().unwrap();
+            assert_eq!(name == names[0], *ended == names.len() - 1, "{name}");
+            *ended += 1;
+        });
+        assert_eq!(ended.into_inner().unwrap(), names.len());
+    }
 
     #[test]
     fn a_built_program_has_arguments_that_run_it_again_with_the_same_build() {

@@ -1,4 +1,7 @@
-//! Installs the package from its sources as users do: the sdist, and from git, without protoc.
+//! Installs the Python package from its sources as users do: the sdist, and from git, without protoc.
+//!
+//! That compiles with optimization, which keeps all cores busy for minutes. So `cargo xtask test` runs this program
+//! alone, and not beside tests with leases.
 
 use std::env;
 use std::ffi::OsString;
@@ -6,13 +9,11 @@ use std::fs;
 use std::os::unix::fs::symlink;
 use std::path::{Path, PathBuf};
 
-use gocore_etcd_tests::cargo::remove_package_env;
+use gocore_etcd_tests::cargo::{output_of, remove_package_env};
 use gocore_etcd_tests::python::{self, Python};
 use gocore_etcd_tests::skip::skips_long_test;
 use gocore_etcd_tests::{Server, documents, needs};
 use tempfile::TempDir;
-
-use crate::run_checked;
 
 /// A machine with only Rust, a C compiler and Python. Nothing is built or unpacked yet, not even for tools/protoc.
 struct FreshMachine {
@@ -45,12 +46,12 @@ impl FreshMachine {
         install.env("CARGO_HOME", self.dir.path().join("cargo"));
         // All builds use the same folder, so that common parts are built once.
         install.env("CARGO_TARGET_DIR", self.dir.path().join("target"));
-        run_checked(install);
+        output_of(&mut install).unwrap_or_else(|why| panic!("{why:#}"));
         let program = &documents::blocks_of("docs/python.md", "python")[0].code;
         assert!(program.contains("client.lock("), "{program}");
         let mut run = python.command();
         run.current_dir("/").args(["-c", &program.replace("127.0.0.1:2379", &self.server.endpoint())]);
-        run_checked(run);
+        output_of(&mut run).unwrap_or_else(|why| panic!("{why:#}"));
         let list_files = "import importlib.metadata as m; print(*m.files('gocore-etcd'))";
         let files = python.output(["-c", list_files]).expect("it is installed");
         assert!(files.contains("licenses/LICENSE"), "{files}");
