@@ -1,6 +1,8 @@
 //! Tests the installed files, and the properties of the installed static library. `tests/dist` builds programs with
 //! pkg-config and with CMake.
 
+mod cmake;
+
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;

@@ -1,0 +1,152 @@
+//! The manual's lines for CMake, with the repository and with an archive's `CMakeLists.txt`.
+
+use std::fs;
+use std::os::unix::fs::symlink;
+use std::path::{Path, PathBuf};
+use std::process::Command;
+use std::time::SystemTime;
+
+use gocore_etcd_release::install::STATIC_LIBS;
+use gocore_etcd_tests::cargo::remove_package_env;
+use gocore_etcd_tests::skip::skips_long_test;
+use gocore_etcd_tests::{Server, documents, needs};
+use tempfile::TempDir;
+
+use super::Installation;
+use crate::fixtures::{root, run, run_successfully};
+
+/// A user's project. It builds `examples/c/lock.c` twice: as `program` with the manual's lines, and as `linked_in`.
+struct Project(TempDir);
+
+impl Project {
+    /// `before` stands before the manual's lines, and these fetch the last commit of this repository.
+    fn new(before: &str) -> Self {
+        let blocks = documents::blocks_of("docs/c-and-cpp.md", "cmake");
+        let lines = blocks.into_iter().find(|block| block.code.contains("GIT_REPOSITORY")).expect("a block").code;
+        let lines = lines.replace("https://…/gocore_etcd", &format!("\"file://{}\"", root().display()));
+        let lines = lines.replace("GIT_TAG main", "GIT_TAG HEAD");
+        let source = root().join("examples/c/lock.c");
+        let text = format!(
+            "cmake_minimum_required(VERSION 3.21)\nproject(uses C)\n{before}\n\
+             add_executable(program {source:?})\n{lines}\
+             add_executable(linked_in {source:?})\ntarget_link_libraries(linked_in PRIVATE gocore_etcd::static)\n\
+             install(TARGETS linked_in)\n"
+        );
+        let project = Self(TempDir::with_prefix("a project ").expect("a directory"));
+        fs::write(project.path("CMakeLists.txt"), text).expect("written");
+        project
+    }
+
+    fn path(&self, name: &str) -> PathBuf {
+        self.0.path().join(name)
+    }
+
+    fn cmake(&self, args: &[&str]) -> Command {
+        let mut cmake = Command::new("cmake");
+        remove_package_env(cmake.current_dir(&self.0).args(args)).env_remove("PROTOC");
+        cmake
+    }
+
+    /// Configures it with this folder in place of what it would fetch.
+    fn configure_with(&self, sources: &Path, args: &[&str]) -> Command {
+        let mut cmake = self.cmake(&["-B", "build"]);
+        cmake.arg(format!("-DFETCHCONTENT_SOURCE_DIR_GOCORE_ETCD={}", sources.display())).args(args);
+        cmake
+    }
+
+    /// A folder with the content of a release's archive.
+    fn archive(&self) -> PathBuf {
+        let archive = self.path("build/archive");
+        fs::create_dir_all(&archive).expect("a directory");
+        fs::copy(root().join("ffi/install/CMakeLists.txt"), archive.join("CMakeLists.txt")).expect("copied");
+        for folder in ["include", "lib"] {
+            symlink(Installation::new().prefix().join(folder), archive.join(folder)).expect("a link");
+        }
+        archive
+    }
+
+    fn build(&self) {
+        run_successfully(self.cmake(&["--build", "build"]));
+    }
+
+    async fn assert_installed_programs_take_a_lock(&self) {
+        run_successfully(self.cmake(&["--install", "build", "--prefix", "installed"]));
+        fs::remove_dir_all(self.path("build")).expect("removed");
+        let server = Server::plain().await;
+        for program in ["installed/bin/program", "installed/bin/linked_in"] {
+            // cargo adds its own folders to the loader's path.
+            let args =
+                vec!["-uLD_LIBRARY_PATH".to_owned(), self.path(program).display().to_string(), server.endpoint()];
+            let output = run("env".into(), args).await;
+            assert!(String::from_utf8_lossy(&output.stdout).contains("holding /go-core/locks/"), "{output:?}");
+        }
+    }
+
+    fn modified(&self, name: &str) -> SystemTime {
+        fs::metadata(self.path(name)).and_then(|file| file.modified()).expect(name)
+    }
+}
+
+#[tokio::test]
+async fn a_project_builds_the_library_from_git_once_and_installs_it_with_its_program() {
+    if skips_long_test("the C library from git, with CMake") {
+        return;
+    }
+    needs!(Program("cmake"));
+    let project = Project::new("find_package(gocore_etcd 99 QUIET)");
+    run_successfully(project.cmake(&["-B", "build", "-DGOCORE_ETCD_PROFILE=dev"]));
+    assert!(!project.path("build/_deps/gocore_etcd-build/target").exists(), "configuring builds nothing");
+    project.build();
+
+    let mut status = Command::new("git");
+    status.args(["status", "--porcelain", "--ignored"]).current_dir(project.path("build/_deps/gocore_etcd-src"));
+    assert_eq!(String::from_utf8_lossy(&run_successfully(status).stdout), "", "the sources are as they were");
+
+    let products = ["build/program", "build/linked_in", "build/_deps/gocore_etcd-build/prefix/lib/libgocore_etcd.a"];
+    let first = products.map(|name| project.modified(name));
+    project.build();
+    assert_eq!(products.map(|name| project.modified(name)), first, "the second build does nothing");
+    project.assert_installed_programs_take_a_lock().await;
+}
+
+#[tokio::test]
+async fn a_project_installs_the_library_of_an_archive_with_its_program() {
+    needs!(Program("cmake"));
+    let project = Project::new("");
+    run_successfully(project.configure_with(&project.archive(), &[]));
+    project.build();
+    project.assert_installed_programs_take_a_lock().await;
+}
+
+#[test]
+fn a_library_that_find_package_has_found_is_used_in_place_of_the_fetched_one() {
+    needs!(Program("cmake"));
+    let installed = format!("-DCMAKE_PREFIX_PATH={}", Installation::new().prefix().display());
+    for is_archive in [false, true] {
+        let project = Project::new("find_package(gocore_etcd REQUIRED)");
+        let sources = if is_archive { project.archive() } else { root().to_owned() };
+        run_successfully(project.configure_with(&sources, &[&installed, "-DGOCORE_ETCD_CARGO=false"]));
+    }
+}
+
+#[test]
+fn without_cargo_or_for_another_machine_it_says_to_use_an_archive() {
+    needs!(Program("cmake"));
+    for (setting, reason) in [
+        ("-DGOCORE_ETCD_CARGO=/nowhere/cargo", "needs cargo"),
+        // As rustup's without a toolchain.
+        ("-DGOCORE_ETCD_CARGO=false", "needs cargo"),
+        ("-DCMAKE_SYSTEM_NAME=Linux", "cross-compile"),
+    ] {
+        let project = Project::new("");
+        let output = project.configure_with(root(), &[setting]).output().expect("cmake runs");
+        let message = String::from_utf8_lossy(&output.stderr).split_whitespace().collect::<Vec<_>>().join(" ");
+        assert!(!output.status.success() && message.contains(reason) && message.contains("the archive"), "{message}");
+    }
+}
+
+#[test]
+fn the_static_target_has_the_same_libraries_as_that_of_an_archive() {
+    let text = fs::read_to_string(root().join("CMakeLists.txt")).expect("it is committed");
+    assert!(text.contains(&format!("INTERFACE_LINK_LIBRARIES \"{}\"", STATIC_LIBS.join(";"))));
+}
