@@ -48,29 +48,29 @@ static void on_error(void *user_data, const gocore_etcd_error *problem)
 
 static int print_changes(gocore_etcd_client *client, gocore_etcd_config_manager *manager)
 {
-    gocore_etcd_subscription *changes = NULL, *errors = NULL;
+    gocore_etcd_subscription *changes = NULL;
+    gocore_etcd_subscription *errors = NULL;
+    gocore_etcd_status status;
     gocore_etcd_error *err;
     bool should_exit = false;
-    int code = EXIT_SUCCESS;
-    char *json;
 
-    if (gocore_etcd_config_manager_on_change(manager, on_change, &should_exit, NULL, &changes, &err) !=
-            GOCORE_ETCD_STATUS_OK ||
-        gocore_etcd_config_manager_on_error(manager, on_error, NULL, NULL, &errors, &err) != GOCORE_ETCD_STATUS_OK ||
-        gocore_etcd_config_manager_start_watch(manager, 0, &err) != GOCORE_ETCD_STATUS_OK) {
-        code = failed(err);
-    } else {
-        json = gocore_etcd_config_manager_get(manager);
+    status = gocore_etcd_config_manager_on_change(manager, on_change, &should_exit, /* user_free */ NULL, &changes, &err);
+    if (status == GOCORE_ETCD_STATUS_OK)
+        status = gocore_etcd_config_manager_on_error(manager, on_error, /* user_data */ NULL, /* user_free */ NULL,
+                                                     &errors, &err);
+    if (status == GOCORE_ETCD_STATUS_OK)
+        status = gocore_etcd_config_manager_start_watch(manager, /* default timeout */ 0, &err);
+    if (status == GOCORE_ETCD_STATUS_OK) {
+        char *json = gocore_etcd_config_manager_get(manager);
         printf("started with %s\n", json);
         fflush(stdout);
         gocore_etcd_string_free(json);
     }
-    while (code == EXIT_SUCCESS && !should_exit)
-        if (gocore_etcd_client_dispatch(client, 0, GOCORE_ETCD_WAIT_FOREVER, NULL, &err) != GOCORE_ETCD_STATUS_OK)
-            code = failed(err);
+    while (status == GOCORE_ETCD_STATUS_OK && !should_exit)
+        status = gocore_etcd_client_dispatch(client, /* all */ 0, GOCORE_ETCD_WAIT_FOREVER, /* count */ NULL, &err);
     gocore_etcd_subscription_free(changes);
     gocore_etcd_subscription_free(errors);
-    return code;
+    return status == GOCORE_ETCD_STATUS_OK ? EXIT_SUCCESS : failed(err);
 }
 
 static int run(gocore_etcd_client *client)
@@ -83,7 +83,7 @@ static int run(gocore_etcd_client *client)
     gocore_etcd_error *err;
     int code;
 
-    if (gocore_etcd_config_source_open(client, "billing", NULL, &overlay, &err) != GOCORE_ETCD_STATUS_OK)
+    if (gocore_etcd_config_source_open(client, "billing", /* options */ NULL, &overlay, &err) != GOCORE_ETCD_STATUS_OK)
         return failed(err);
     overlays[0] = overlay; /* its values override those of the file */
     settings.name = "billing";
@@ -92,7 +92,8 @@ static int run(gocore_etcd_client *client)
     settings.defaults = "{\"host\": \"localhost\", \"port\": 8080, \"end\": false}";
     settings.strict = 1; /* refuses values of another kind than their default */
     settings.report = 1; /* for `gocore-etcd config status billing` */
-    status = gocore_etcd_config_manager_new(&settings, validate, NULL, NULL, &manager, &err);
+    status = gocore_etcd_config_manager_new(&settings, validate, /* user_data */ NULL, /* user_free */ NULL,
+                                            &manager, &err);
     gocore_etcd_config_source_free(overlay);
     if (status != GOCORE_ETCD_STATUS_OK)
         return failed(err);
@@ -116,7 +117,7 @@ int main(int argc, char **argv)
     if (gocore_etcd_client_connect(&config, &client, &err) != GOCORE_ETCD_STATUS_OK)
         return failed(err);
     code = run(client);
-    if (gocore_etcd_client_close(client, 0, &err) != GOCORE_ETCD_STATUS_OK)
+    if (gocore_etcd_client_close(client, /* default timeout */ 0, &err) != GOCORE_ETCD_STATUS_OK)
         code = failed(err);
     gocore_etcd_client_free(client);
     return code;

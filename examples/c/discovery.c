@@ -4,6 +4,8 @@
  *
  * Start and stop instances with the example `registry`. It ends when the last instance is gone. */
 
+#define _POSIX_C_SOURCE 200809L
+
 #include <gocore_etcd.h>
 
 #include <semaphore.h>
@@ -49,13 +51,16 @@ static int pick_instance(gocore_etcd_client *client)
 {
     gocore_etcd_service_view *view;
     gocore_etcd_instance *instance;
+    gocore_etcd_status status;
     gocore_etcd_error *err;
 
     if (gocore_etcd_discovery_view(client, "billing", &view, &err) != GOCORE_ETCD_STATUS_OK)
         return failed(err);
     puts("waiting for an instance");
     fflush(stdout);
-    if (gocore_etcd_service_view_wait_synced(view, 1, GOCORE_ETCD_WAIT_FOREVER, NULL, &err) != GOCORE_ETCD_STATUS_OK) {
+    status = gocore_etcd_service_view_wait_synced(view, /* instances */ 1, GOCORE_ETCD_WAIT_FOREVER,
+                                                  /* cancel token */ NULL, &err);
+    if (status != GOCORE_ETCD_STATUS_OK) {
         gocore_etcd_service_view_free(view);
         return failed(err);
     }
@@ -72,16 +77,18 @@ static int watch_instances(gocore_etcd_client *client)
 {
     struct seen seen = {0};
     gocore_etcd_subscription *subscription;
+    gocore_etcd_status status;
     gocore_etcd_error *err;
     int code = EXIT_SUCCESS;
 
     sem_init(&seen.none_left, 0, 0);
-    if (gocore_etcd_discovery_watch(client, "billing", on_event, &seen, NULL, &subscription, &err) != GOCORE_ETCD_STATUS_OK)
+    status = gocore_etcd_discovery_watch(client, "billing", on_event, &seen, /* user_free */ NULL, &subscription, &err);
+    if (status != GOCORE_ETCD_STATUS_OK)
         return failed(err);
     while (sem_wait(&seen.none_left) != 0)
         ; /* interrupted by a signal */
     /* The callback that called sem_post may still be running, and it uses `seen`. */
-    if (gocore_etcd_subscription_cancel_wait(subscription, 0, &err) != GOCORE_ETCD_STATUS_OK)
+    if (gocore_etcd_subscription_cancel_wait(subscription, GOCORE_ETCD_WAIT_FOREVER, &err) != GOCORE_ETCD_STATUS_OK)
         code = failed(err);
     gocore_etcd_subscription_free(subscription);
     sem_destroy(&seen.none_left);
@@ -103,7 +110,7 @@ int main(int argc, char **argv)
     code = pick_instance(client);
     if (code == EXIT_SUCCESS)
         code = watch_instances(client);
-    if (gocore_etcd_client_close(client, 0, &err) != GOCORE_ETCD_STATUS_OK)
+    if (gocore_etcd_client_close(client, /* default timeout */ 0, &err) != GOCORE_ETCD_STATUS_OK)
         code = failed(err);
     gocore_etcd_client_free(client);
     return code;

@@ -38,20 +38,27 @@ static int work(gocore_etcd_client *client, gocore_etcd_leadership *leadership)
 {
     const char *parts[] = {"reports", "last"};
     const char *text = "all is well";
+    const int64_t work_ms = 1000;
     char *key;
     int64_t revision;
+    gocore_etcd_status status;
     gocore_etcd_error *err;
 
     /* One second of work. If the leadership is lost meanwhile, stop: the next leader may begin at any moment. */
-    if (gocore_etcd_leadership_wait_lost(leadership, 1000, NULL, &err) == GOCORE_ETCD_STATUS_OK) {
+    status = gocore_etcd_leadership_wait_lost(leadership, work_ms, /* cancel token */ NULL, &err);
+    if (status == GOCORE_ETCD_STATUS_OK) {
         puts("lost: stop here");
         return EXIT_FAILURE;
     }
-    if (err != NULL || gocore_etcd_client_key(client, parts, 2, &key, &err) != GOCORE_ETCD_STATUS_OK)
+    if (status != GOCORE_ETCD_STATUS_DEADLINE_EXCEEDED)
         return failed(err);
-    gocore_etcd_leadership_put(leadership, key, strlen(key), text, strlen(text), NULL, 0, &revision, &err);
+
+    if (gocore_etcd_client_key(client, parts, 2, &key, &err) != GOCORE_ETCD_STATUS_OK)
+        return failed(err);
+    status = gocore_etcd_leadership_put(leadership, key, strlen(key), text, strlen(text), /* options */ NULL,
+                                        /* default timeout */ 0, &revision, &err);
     gocore_etcd_string_free(key);
-    if (err != NULL)
+    if (status != GOCORE_ETCD_STATUS_OK)
         return failed(err);
     printf("the report was written at revision %lld\n", (long long)revision);
     return EXIT_SUCCESS;
@@ -61,17 +68,19 @@ static int lead(gocore_etcd_client *client, const char *identity)
 {
     gocore_etcd_election_options options = GOCORE_ETCD_ELECTION_OPTIONS_INIT;
     gocore_etcd_leadership *leadership;
+    gocore_etcd_status status;
     gocore_etcd_error *err;
     int code;
 
     options.ttl_ms = 10000;
-    if (gocore_etcd_election_campaign(client, "reporter", identity, &options, GOCORE_ETCD_WAIT_FOREVER, NULL,
-                                      &leadership, &err) != GOCORE_ETCD_STATUS_OK)
+    status = gocore_etcd_election_campaign(client, "reporter", identity, &options, GOCORE_ETCD_WAIT_FOREVER,
+                                           /* cancel token */ NULL, &leadership, &err);
+    if (status != GOCORE_ETCD_STATUS_OK)
         return failed(err);
     printf("leading with fencing token %lld\n", (long long)gocore_etcd_leadership_token(leadership));
 
     code = work(client, leadership);
-    if (gocore_etcd_leadership_resign(leadership, 0, &err) != GOCORE_ETCD_STATUS_OK)
+    if (gocore_etcd_leadership_resign(leadership, /* default timeout */ 0, &err) != GOCORE_ETCD_STATUS_OK)
         code = failed(err); /* GOCORE_ETCD_STATUS_LOST if it was lost before */
     gocore_etcd_leadership_free(leadership);
     return code;
@@ -80,16 +89,18 @@ static int lead(gocore_etcd_client *client, const char *identity)
 static int run(gocore_etcd_client *client)
 {
     gocore_etcd_subscription *subscription;
+    gocore_etcd_status status;
     gocore_etcd_error *err;
     char identity[32];
     int code;
 
     snprintf(identity, sizeof identity, "process %ld", (long)getpid());
-    if (gocore_etcd_election_observe(client, "reporter", on_leader, NULL, NULL, &subscription, &err) !=
-        GOCORE_ETCD_STATUS_OK)
+    status = gocore_etcd_election_observe(client, "reporter", on_leader, /* user_data */ NULL, /* user_free */ NULL,
+                                          &subscription, &err);
+    if (status != GOCORE_ETCD_STATUS_OK)
         return failed(err);
     code = lead(client, identity);
-    if (gocore_etcd_subscription_cancel_wait(subscription, 0, &err) != GOCORE_ETCD_STATUS_OK)
+    if (gocore_etcd_subscription_cancel_wait(subscription, GOCORE_ETCD_WAIT_FOREVER, &err) != GOCORE_ETCD_STATUS_OK)
         code = failed(err);
     gocore_etcd_subscription_free(subscription);
     if (code == EXIT_SUCCESS)
@@ -110,7 +121,7 @@ int main(int argc, char **argv)
     if (gocore_etcd_client_connect(&config, &client, &err) != GOCORE_ETCD_STATUS_OK)
         return failed(err);
     code = run(client);
-    if (gocore_etcd_client_close(client, 0, &err) != GOCORE_ETCD_STATUS_OK)
+    if (gocore_etcd_client_close(client, /* default timeout */ 0, &err) != GOCORE_ETCD_STATUS_OK)
         code = failed(err);
     gocore_etcd_client_free(client);
     return code;

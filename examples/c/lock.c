@@ -24,20 +24,27 @@ static int work(gocore_etcd_client *client, gocore_etcd_lock *lock)
 {
     const char *parts[] = {"reports", "last"};
     const char *text = "all is well";
+    const int64_t work_ms = 1000;
     char *key;
     int64_t revision;
+    gocore_etcd_status status;
     gocore_etcd_error *err;
 
     /* One second of work. If the lock is lost meanwhile, stop: the next owner may begin at any moment. */
-    if (gocore_etcd_lock_wait_lost(lock, 1000, NULL, &err) == GOCORE_ETCD_STATUS_OK) {
+    status = gocore_etcd_lock_wait_lost(lock, work_ms, /* cancel token */ NULL, &err);
+    if (status == GOCORE_ETCD_STATUS_OK) {
         puts("lost: stop here");
         return EXIT_FAILURE;
     }
-    if (err != NULL || gocore_etcd_client_key(client, parts, 2, &key, &err) != GOCORE_ETCD_STATUS_OK)
+    if (status != GOCORE_ETCD_STATUS_DEADLINE_EXCEEDED)
         return failed(err);
-    gocore_etcd_lock_put(lock, key, strlen(key), text, strlen(text), NULL, 0, &revision, &err);
+
+    if (gocore_etcd_client_key(client, parts, 2, &key, &err) != GOCORE_ETCD_STATUS_OK)
+        return failed(err);
+    status = gocore_etcd_lock_put(lock, key, strlen(key), text, strlen(text), /* options */ NULL,
+                                  /* default timeout */ 0, &revision, &err);
     gocore_etcd_string_free(key);
-    if (err != NULL)
+    if (status != GOCORE_ETCD_STATUS_OK)
         return failed(err);
     printf("the report was written at revision %lld\n", (long long)revision);
     return EXIT_SUCCESS;
@@ -47,18 +54,20 @@ static int run(gocore_etcd_client *client)
 {
     gocore_etcd_lock_options options = GOCORE_ETCD_LOCK_OPTIONS_INIT;
     gocore_etcd_lock *lock;
+    gocore_etcd_status status;
     gocore_etcd_error *err;
     int code;
 
     options.ttl_ms = 10000;
     puts("waiting for the lock");
-    if (gocore_etcd_lock_acquire(client, "jobs/report", &options, GOCORE_ETCD_WAIT_FOREVER, NULL, &lock, &err) !=
-        GOCORE_ETCD_STATUS_OK)
+    status = gocore_etcd_lock_acquire(client, "jobs/report", &options, GOCORE_ETCD_WAIT_FOREVER,
+                                      /* cancel token */ NULL, &lock, &err);
+    if (status != GOCORE_ETCD_STATUS_OK)
         return failed(err);
     printf("holding %s with fencing token %lld\n", gocore_etcd_lock_key(lock), (long long)gocore_etcd_lock_token(lock));
 
     code = work(client, lock);
-    if (gocore_etcd_lock_unlock(lock, 0, &err) == GOCORE_ETCD_STATUS_OK)
+    if (gocore_etcd_lock_unlock(lock, /* default timeout */ 0, &err) == GOCORE_ETCD_STATUS_OK)
         puts("unlocked");
     else
         code = failed(err); /* GOCORE_ETCD_STATUS_LOST if it was lost before */
@@ -79,7 +88,7 @@ int main(int argc, char **argv)
     if (gocore_etcd_client_connect(&config, &client, &err) != GOCORE_ETCD_STATUS_OK)
         return failed(err);
     code = run(client);
-    if (gocore_etcd_client_close(client, 0, &err) != GOCORE_ETCD_STATUS_OK)
+    if (gocore_etcd_client_close(client, /* default timeout */ 0, &err) != GOCORE_ETCD_STATUS_OK)
         code = failed(err);
     gocore_etcd_client_free(client);
     return code;

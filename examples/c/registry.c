@@ -5,6 +5,8 @@
  * It serves until it receives SIGTERM, which is how containers are stopped, or Ctrl-C. If you delete its key or revoke
  * its lease in the meantime, it registers again. */
 
+#define _POSIX_C_SOURCE 200809L
+
 #include <gocore_etcd.h>
 
 #include <signal.h>
@@ -44,21 +46,26 @@ static int run(gocore_etcd_client *client, const sigset_t *stop_signals)
     gocore_etcd_descriptor instance = GOCORE_ETCD_DESCRIPTOR_INIT;
     gocore_etcd_registration *registration;
     gocore_etcd_subscription *subscription;
+    gocore_etcd_status status;
     gocore_etcd_error *err;
-    int signal, code = EXIT_SUCCESS;
+    int code = EXIT_SUCCESS;
+    int signal;
 
     instance.name = "billing";
     instance.id = "billing-1";
     instance.address = "10.0.0.5:8080";
     instance.metadata = metadata;
     instance.metadata_len = 1;
-    if (gocore_etcd_registry_register(client, &instance, NULL, 0, &registration, &err) != GOCORE_ETCD_STATUS_OK)
+    status = gocore_etcd_registry_register(client, &instance, /* options */ NULL, /* default timeout */ 0,
+                                           &registration, &err);
+    if (status != GOCORE_ETCD_STATUS_OK)
         return failed(err);
     printf("registered as %s\n", gocore_etcd_registration_key(registration));
     fflush(stdout);
 
-    if (gocore_etcd_registration_on_state(registration, on_state, NULL, NULL, &subscription, &err) ==
-        GOCORE_ETCD_STATUS_OK)
+    status = gocore_etcd_registration_on_state(registration, on_state, /* user_data */ NULL, /* user_free */ NULL,
+                                               &subscription, &err);
+    if (status == GOCORE_ETCD_STATUS_OK)
         sigwait(stop_signals, &signal); /* the program serves until then */
     else
         code = failed(err);
@@ -89,7 +96,7 @@ int main(int argc, char **argv)
     code = run(client, &stop_signals);
     /* This also deregisters. With the timeout, the program exits in time while etcd is unavailable: 10 s after
      * SIGTERM, containers are killed. Other programs then see the instance until its TTL expires. */
-    if (gocore_etcd_client_close(client, 4000, &err) == GOCORE_ETCD_STATUS_OK)
+    if (gocore_etcd_client_close(client, /* timeout_ms */ 4000, &err) == GOCORE_ETCD_STATUS_OK)
         puts("deregistered");
     else
         failed(err);

@@ -1,55 +1,166 @@
-/* A service with flags, typed settings, a health check and a registration. It serves until SIGTERM or Ctrl-C.
+/* A service with flags, typed settings, a health check and a registration.
+ *
+ *   cc service.c -lgocore_etcd -o service && ./service --server.port 9000       (--help lists the flags)
+ *
  * Its settings come from flags, variables such as BILLING_SERVER_PORT, and billing.yaml. `touch drain` fails its check.
- *   cc service.c -lgocore_etcd -o service && ./service --server.port 9000       (--help lists the flags) */
+ * It serves until SIGTERM or Ctrl-C. */
+
+#define _POSIX_C_SOURCE 200809L
+
 #include <gocore_etcd.h>
+
 #include <signal.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
-#define TRY(call) if ((call) != GOCORE_ETCD_STATUS_OK) return fprintf(stderr, "%s\n", gocore_etcd_error_message(err)), 1
+enum { EXIT_USAGE = 2 };
 
-static bool is_healthy(void *drain_file, char *why, size_t why_len)
+/* Containers are killed 10 s after SIGTERM. */
+static const int64_t CLOSE_TIMEOUT_MS = 4000;
+
+/* Prints the error and frees it. */
+static int failed(gocore_etcd_error *err)
 {
-    snprintf(why, why_len, "%s exists", (const char *)drain_file);
-    return access(drain_file, F_OK) != 0;
+    fprintf(stderr, "%s\n", gocore_etcd_error_message(err));
+    gocore_etcd_error_free(err);
+    return EXIT_FAILURE;
+}
+
+/* Runs on a thread of the library. `why` is logged if the check fails. */
+static bool is_healthy(void *user_data, char *why, size_t why_len)
+{
+    (void)user_data;
+    snprintf(why, why_len, "the file drain exists");
+    return access("drain", F_OK) != 0;
+}
+
+/* Keeps the instance registered until one of the signals arrives. */
+static int serve(gocore_etcd_client *client, const gocore_etcd_config_snapshot *settings, const sigset_t *stop_signals)
+{
+    gocore_etcd_descriptor instance = GOCORE_ETCD_DESCRIPTOR_INIT;
+    gocore_etcd_register_options options = GOCORE_ETCD_REGISTER_OPTIONS_INIT;
+    gocore_etcd_registration *registration;
+    gocore_etcd_status status;
+    gocore_etcd_error *err;
+    char address[64];
+    int64_t port;
+    int received;
+
+    status = gocore_etcd_config_snapshot_get_int(settings, "server.port", &port, &err);
+    if (status != GOCORE_ETCD_STATUS_OK)
+        return failed(err);
+    status = gocore_etcd_config_snapshot_get_duration_ms(settings, "check", &options.check_interval_ms, &err);
+    if (status != GOCORE_ETCD_STATUS_OK)
+        return failed(err);
+
+    snprintf(address, sizeof address, "127.0.0.1:%lld", (long long)port);
+    instance.name = "billing";
+    instance.id = address;
+    instance.address = address;
+    options.check = is_healthy;
+    status = gocore_etcd_registry_register(client, &instance, &options, /* default timeout */ 0, &registration, &err);
+    if (status != GOCORE_ETCD_STATUS_OK)
+        return failed(err);
+    printf("serving at %s\n", address);
+    fflush(stdout);
+
+    sigwait(stop_signals, &received);
+    gocore_etcd_registration_free(registration); /* starts to deregister; closing the client waits for that */
+    return EXIT_SUCCESS;
+}
+
+static int connect_and_serve(const gocore_etcd_config_snapshot *settings)
+{
+    gocore_etcd_client_config config = GOCORE_ETCD_CLIENT_CONFIG_INIT;
+    gocore_etcd_client *client;
+    gocore_etcd_status status;
+    gocore_etcd_error *err;
+    sigset_t stop_signals;
+    char *endpoint;
+    int code;
+
+    /* Blocked signals do not end the program. sigwait receives them. */
+    sigemptyset(&stop_signals);
+    sigaddset(&stop_signals, SIGTERM);
+    sigaddset(&stop_signals, SIGINT);
+    sigprocmask(SIG_BLOCK, &stop_signals, NULL);
+
+    if (gocore_etcd_config_snapshot_get_string(settings, "etcd", &endpoint, &err) != GOCORE_ETCD_STATUS_OK)
+        return failed(err);
+    config.endpoints = (const char *const *)&endpoint;
+    config.endpoints_len = 1;
+    status = gocore_etcd_client_connect(&config, &client, &err);
+    gocore_etcd_string_free(endpoint);
+    if (status != GOCORE_ETCD_STATUS_OK)
+        return failed(err);
+
+    code = serve(client, settings, &stop_signals);
+    if (gocore_etcd_client_close(client, CLOSE_TIMEOUT_MS, &err) != GOCORE_ETCD_STATUS_OK)
+        code = failed(err);
+    gocore_etcd_client_free(client);
+    return code;
+}
+
+/* Answers an argument that is not the flag of a setting. */
+static int explain(const char *argument, const char *help)
+{
+    if (strcmp(argument, "--help") == 0) {
+        printf("usage: service [FLAGS]\n%s", help);
+        return EXIT_SUCCESS;
+    }
+    fprintf(stderr, "unknown argument %s; --help lists the flags\n", argument);
+    return EXIT_USAGE;
+}
+
+static int run(gocore_etcd_config_manager *manager, int argc, char **argv)
+{
+    const gocore_etcd_config_flag flags[] = {{.path = "server.port", .description = "the port to serve on"}};
+    const size_t flags_len = sizeof flags / sizeof flags[0];
+    gocore_etcd_config_snapshot *settings;
+    gocore_etcd_status status;
+    gocore_etcd_error *err;
+    char *help;
+    int code;
+
+    /* This takes the flags of the settings out of argv. */
+    status = gocore_etcd_config_manager_parse_args(manager, &argc, argv, flags, flags_len, &help, &err);
+    if (status != GOCORE_ETCD_STATUS_OK)
+        return failed(err);
+    if (argc > 1) {
+        code = explain(argv[1], help);
+        gocore_etcd_string_free(help);
+        return code;
+    }
+    gocore_etcd_string_free(help);
+
+    if (gocore_etcd_config_manager_read(manager, /* default timeout */ 0, &err) != GOCORE_ETCD_STATUS_OK)
+        return failed(err);
+    settings = gocore_etcd_config_manager_snapshot(manager);
+    code = connect_and_serve(settings);
+    gocore_etcd_config_snapshot_free(settings);
+    return code;
 }
 
 int main(int argc, char **argv)
 {
-    const gocore_etcd_config_flag flags[] = {{.path = "server.port", .description = "the port to serve on"}};
-    /* strict: a value must have the type of its default. save_defaults = -1: the defaults are not written to a file. */
-    const gocore_etcd_config_manager_settings setup = {sizeof setup, .name = "billing", .environment = 1, .strict = 1,
-        .save_defaults = -1, .defaults = "{\"etcd\": \"127.0.0.1:2379\", \"server\": {\"port\": 8080}, \"check\": \"5s\"}"};
-    char *help, *endpoint, address[64], drain_file[] = "drain";
-    gocore_etcd_register_options options = {sizeof options, .check = is_healthy, .check_user_data = drain_file};
-    gocore_etcd_error *err;
+    gocore_etcd_config_manager_settings setup = GOCORE_ETCD_CONFIG_MANAGER_SETTINGS_INIT;
     gocore_etcd_config_manager *manager;
-    TRY(gocore_etcd_config_manager_new(&setup, NULL, NULL, NULL, &manager, &err));
-    TRY(gocore_etcd_config_manager_parse_args(manager, &argc, argv, flags, 1, &help, &err));
-    if (argc > 1 && strcmp(argv[1], "--help") == 0)
-        return printf("usage: %s [FLAGS]\n%s", argv[0], help), 0;
-    if (argc > 1)
-        return fprintf(stderr, "unknown argument %s; --help lists the flags\n", argv[1]), 2;
-    TRY(gocore_etcd_config_manager_read(manager, 0, &err));
-    const gocore_etcd_config_snapshot *settings = gocore_etcd_config_manager_snapshot(manager);
-    int64_t port;
-    TRY(gocore_etcd_config_snapshot_get_int(settings, "server.port", &port, &err));
-    TRY(gocore_etcd_config_snapshot_get_string(settings, "etcd", &endpoint, &err));
-    TRY(gocore_etcd_config_snapshot_get_duration_ms(settings, "check", &options.check_interval_ms, &err));
-    snprintf(address, sizeof address, "127.0.0.1:%lld", (long long)port);
+    gocore_etcd_status status;
+    gocore_etcd_error *err;
+    int code;
 
-    sigset_t signals;
-    sigemptyset(&signals), sigaddset(&signals, SIGTERM), sigaddset(&signals, SIGINT);
-    sigprocmask(SIG_BLOCK, &signals, NULL);
-    const gocore_etcd_client_config config = {sizeof config, .endpoints = (const char *[]){endpoint}, .endpoints_len = 1};
-    const gocore_etcd_descriptor instance = {sizeof instance, .name = "billing", .id = address, .address = address};
-    gocore_etcd_client *client;
-    gocore_etcd_registration *registration;
-    TRY(gocore_etcd_client_connect(&config, &client, &err));
-    TRY(gocore_etcd_registry_register(client, &instance, &options, 0, &registration, &err));
-    printf("serving at %s\n", address), fflush(stdout);
-    sigwait(&signals, &(int){0});
-    TRY(gocore_etcd_client_close(client, 4000, &err)); /* deregisters; the exit frees the handles */
-    return 0;
+    setup.name = "billing";
+    setup.defaults = "{\"etcd\": \"127.0.0.1:2379\", \"server\": {\"port\": 8080}, \"check\": \"5s\"}";
+    setup.environment = 1;
+    setup.strict = 1;         /* a value must have the type of its default */
+    setup.save_defaults = -1; /* the defaults are not written to billing.yaml */
+    status = gocore_etcd_config_manager_new(&setup, /* validator */ NULL, /* user_data */ NULL, /* user_free */ NULL,
+                                            &manager, &err);
+    if (status != GOCORE_ETCD_STATUS_OK)
+        return failed(err);
+    code = run(manager, argc, argv);
+    gocore_etcd_config_manager_free(manager);
+    return code;
 }

@@ -63,15 +63,16 @@ static int run(gocore_etcd_client *client)
     gocore_etcd_range_options range = GOCORE_ETCD_RANGE_OPTIONS_INIT;
     gocore_etcd_subscription *subscription;
     gocore_etcd_error *err;
-    char prefix[256], *key;
+    gocore_etcd_status status;
+    char *prefix;
 
-    if (gocore_etcd_client_key(client, parts, 1, &key, &err) != GOCORE_ETCD_STATUS_OK)
+    if (gocore_etcd_client_below(client, parts, 1, &prefix, &err) != GOCORE_ETCD_STATUS_OK)
         return report_error(err);
-    snprintf(prefix, sizeof prefix, "%s/", key);
-    gocore_etcd_string_free(key);
     range.scope = GOCORE_ETCD_SCOPE_PREFIX;
-    if (gocore_etcd_kv_watch(client, prefix, strlen(prefix), &range, on_update, NULL, NULL, &subscription, &err) !=
-        GOCORE_ETCD_STATUS_OK)
+    status = gocore_etcd_kv_watch(client, prefix, strlen(prefix), &range, on_update, /* user_data */ NULL,
+                                  /* user_free */ NULL, &subscription, &err);
+    gocore_etcd_string_free(prefix);
+    if (status != GOCORE_ETCD_STATUS_OK)
         return report_error(err);
     while (getchar() != EOF)
         ;
@@ -92,7 +93,7 @@ int main(int argc, char **argv)
     if (gocore_etcd_client_connect(&config, &client, &err) != GOCORE_ETCD_STATUS_OK)
         return report_error(err);
     code = run(client);
-    if (gocore_etcd_client_close(client, 0, &err) != GOCORE_ETCD_STATUS_OK)
+    if (gocore_etcd_client_close(client, /* default timeout */ 0, &err) != GOCORE_ETCD_STATUS_OK)
         code = report_error(err);
     gocore_etcd_client_free(client);
     return code;

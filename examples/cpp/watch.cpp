@@ -46,7 +46,7 @@ try {
     if (config.endpoints.empty())
         config.endpoints.push_back("127.0.0.1:2379");
     auto client = etcd::Client::connect(config);
-    const auto subscription = client.kv().watch(etcd::Range::prefix(client.key({"flags"}) + "/"), show);
+    const auto subscription = client.kv().watch(client.below({"flags"}), show);
     std::cin.ignore(std::numeric_limits<std::streamsize>::max());
     client.close();
     return 0;

@@ -6,16 +6,15 @@ etcd, start it again, compact it. The program exits when the flag ``end`` is put
 
 import sys
 
-from gocore_etcd import Change, Changes, Client, Connected, Delete, Put, Range, Snapshot
+from gocore_etcd import Change, Changes, Client, Connected, Delete, Put, Snapshot
 
 
 def main() -> None:
     """Keep a copy of the flags, and print their changes."""
     with Client(sys.argv[1:] or ["127.0.0.1:2379"]) as client:
-        prefix = client.key("flags") + "/"
-        end_key = f"{prefix}end".encode()
+        end_key = client.key("flags", "end").encode()
         flags: dict[bytes, bytes] = {}
-        with client.kv.watch(Range.prefix(prefix)) as watch:
+        with client.kv.watch(client.below("flags")) as watch:
             for update in watch:
                 match update:
                     case Snapshot(kvs=kvs):

@@ -3,17 +3,16 @@
 import asyncio
 import sys
 
-from gocore_etcd import Changes, Connected, Delete, Put, Range, Snapshot
+from gocore_etcd import Changes, Connected, Delete, Put, Snapshot
 from gocore_etcd.aio import Client
 
 
 async def main() -> None:
     """Keep a copy of the flags, and print their changes."""
     async with Client(sys.argv[1:] or ["127.0.0.1:2379"]) as client:
-        flags_prefix = client.key("flags") + "/"
-        stop_key = f"{flags_prefix}end".encode()
+        stop_key = client.key("flags", "end").encode()
         flags: dict[bytes, bytes] = {}
-        async with client.kv.watch(Range.prefix(flags_prefix)) as watch:
+        async with client.kv.watch(client.below("flags")) as watch:
             async for update in watch:
                 match update:
                     case Snapshot(kvs=kvs):

@@ -5,7 +5,7 @@
 
 use std::collections::BTreeMap;
 
-use gocore_etcd_core::{Change, Client, ClientConfig, ErrorKind, Range, Result, WatchUpdate};
+use gocore_etcd_core::{Change, Client, ClientConfig, ErrorKind, Result, WatchUpdate};
 
 #[tokio::main]
 async fn main() -> Result<()> {
@@ -14,11 +14,10 @@ async fn main() -> Result<()> {
         endpoints.push("127.0.0.1:2379".to_owned());
     }
     let client = Client::connect(ClientConfig::new(endpoints)).await?;
-    let flags_prefix = client.key(["flags"]) + "/";
-    let end_key = format!("{flags_prefix}end").into_bytes();
+    let end_key = client.key(["flags", "end"]).into_bytes();
 
     let mut flags = BTreeMap::new();
-    let mut watch = client.kv().watch(Range::prefix(flags_prefix))?;
+    let mut watch = client.kv().watch(client.below(["flags"]))?;
     while !flags.contains_key(&end_key) {
         let update = match watch.next().await {
             Err(error) if error.kind() != ErrorKind::Closed => {

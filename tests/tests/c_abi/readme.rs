@@ -1,12 +1,25 @@
 //! The programs in the Markdown documents compile without a warning and do what they say.
 
+use std::path::PathBuf;
+use std::process::Command;
+
+use etcd_client::{AlarmAction, AlarmType};
+use gocore_etcd_tests::documents::Block;
 use gocore_etcd_tests::{Server, debian, documents, skip_or_fail_in_ci};
 
 use crate::fixtures::{compile_with, has_cplusplus, run, write_source};
 
-/// The keys that the programs leave in etcd, by language.
-const WRITTEN_KEYS: [(&str, &str); 2] =
-    [("c", "/go-core/config/api/server.port"), ("cpp", "/apps/billing/cleanup/last")];
+/// The keys that the first program of each language leaves in etcd.
+const WRITTEN_KEYS: [&str; 2] = ["/apps/billing/cleanup/last", "/apps/billing/config/api/server.port"];
+
+/// The program takes its endpoint from the variable `ENDPOINT`, so that it can be used again.
+fn compile_program(program: &Block, language: &str, args: &[&str]) -> PathBuf {
+    let (document, line) = program.path_and_line.rsplit_once(':').expect("with a line");
+    let code = program.code.replace("\"127.0.0.1:2379\"", "getenv(\"ENDPOINT\")");
+    let code = format!("#include <stdlib.h>\n#line {line} \"{document}\"\n{code}");
+    let source = write_source(&format!("{}.{language}", program.path_and_line.replace(['/', ':'], "_")), &code);
+    compile_with(source.to_str().expect("text"), args)
+}
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_documents_programs_compile_without_a_warning_and_do_what_they_say() {
@@ -15,7 +28,7 @@ async fn the_documents_programs_compile_without_a_warning_and_do_what_they_say()
         let (programs, snippets): (Vec<_>, Vec<_>) =
             documents::blocks(language).into_iter().partition(|block| block.runs);
         assert!(!programs.is_empty() && !snippets.is_empty(), "{language}: the documents have both");
-        for (number, program) in programs.into_iter().enumerate() {
+        for program in programs {
             let mut include = None;
             if program.code.contains("<nlohmann/") {
                 match debian::unpack_package("nlohmann-json3-dev", "./usr/include/nlohmann") {
@@ -26,17 +39,11 @@ async fn the_documents_programs_compile_without_a_warning_and_do_what_they_say()
                     }
                 }
             }
-            let (document, line) = program.path_and_line.rsplit_once(':').expect("with a line");
-            // The endpoint comes from the environment, so that the compiled program can be used again.
-            let code = program.code.replace("\"127.0.0.1:2379\"", "getenv(\"ENDPOINT\")");
-            let code = format!("#include <stdlib.h>\n#line {line} \"{document}\"\n{code}");
-            let source = write_source(&format!("document{number}.{language}"), &code);
-            let compiled = compile_with(source.to_str().expect("text"), include.as_deref().as_slice());
-            let compiled = compiled.display().to_string();
+            let compiled = compile_program(&program, language, include.as_deref().as_slice()).display().to_string();
             let output = run("env".into(), vec![format!("ENDPOINT={}", server.endpoint()), compiled]).await;
             println!("{}: {}", program.path_and_line, String::from_utf8_lossy(&output.stdout));
         }
-        for (_, key) in WRITTEN_KEYS.into_iter().filter(|(written_by, _)| *written_by == language) {
+        for key in WRITTEN_KEYS {
             let written = server.client().await.kv_client().get(key, None).await.expect("get");
             assert_eq!(written.kvs().len(), 1, "{language} wrote {key}");
         }
@@ -49,5 +56,19 @@ async fn the_documents_programs_compile_without_a_warning_and_do_what_they_say()
         let source =
             write_source(&format!("parts.{language}"), &(all + "#line 1 \"end\"\nint main(void) { return 0; }\n"));
         compile_with(source.to_str().expect("text"), &[]);
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_first_programs_print_the_error_and_fail_if_etcd_refuses_their_writes() {
+    let server = Server::plain().await;
+    server.client().await.alarm(AlarmAction::Activate, AlarmType::Nospace, None).await.expect("etcd is full");
+    let pages = [("README.md", "c"), ("docs/getting-started.md", "c"), ("docs/c-and-cpp.md", "c")];
+    for (page, language) in pages.into_iter().chain(has_cplusplus().then_some(("docs/getting-started.md", "cpp"))) {
+        let program = documents::blocks_of(page, language).into_iter().find(|block| block.runs).expect("a program");
+        let mut command = Command::new(compile_program(&program, language, &[]));
+        let output = command.env("ENDPOINT", server.endpoint()).output().expect("it runs");
+        assert_eq!(output.status.code(), Some(1), "{}: {output:?}", program.path_and_line);
+        assert!(String::from_utf8_lossy(&output.stderr).contains("resource exhausted"), "{output:?}");
     }
 }

@@ -2,6 +2,8 @@
 
 use std::sync::OnceLock;
 
+use etcd_client::{AlarmAction, AlarmType};
+use gocore_etcd_core::ErrorKind;
 use gocore_etcd_tests::Server;
 
 // Defines `billing()`, that program. build.rs replaces its address with a call of `endpoint()`.
@@ -14,7 +16,7 @@ fn endpoint() -> String {
 }
 
 #[tokio::test]
-async fn the_first_program_locks_registers_and_saves() {
+async fn the_first_program_locks_registers_and_saves_and_fails_if_etcd_refuses_that() {
     let server = Server::plain().await;
     ENDPOINT.set(server.endpoint()).expect("once");
     billing().await.expect("it does its work");
@@ -28,4 +30,7 @@ async fn the_first_program_locks_registers_and_saves() {
         let left = etcd.kv_client().get(format!("/apps/billing/{key}/"), Some(all)).await.expect("get");
         assert_eq!(left.count(), 0, "{key}: it has released everything");
     }
+
+    server.client().await.alarm(AlarmAction::Activate, AlarmType::Nospace, None).await.expect("etcd is full");
+    assert_eq!(billing().await.expect_err("refused").kind(), ErrorKind::ResourceExhausted);
 }
