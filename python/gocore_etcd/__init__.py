@@ -8,8 +8,8 @@ These classes block; :mod:`gocore_etcd.aio` has the same ones for asyncio.
         with client.campaign("scheduler", "10.0.0.7:8080") as leadership:
             ...  # the leader's work; leadership.is_leader() and leadership.wait_lost() tell when to stop
 
-Every error is an :class:`EtcdError`. Times are seconds or timedeltas. A ``timeout`` of None waits indefinitely, and 0
-makes a single attempt. If it is omitted, the default of the call applies.
+Every error is an :class:`EtcdError`, apart from TypeError for a wrong type. Times are seconds or timedeltas. A
+``timeout`` of None waits indefinitely, and 0 makes a single attempt. If it is omitted, the default of the call applies.
 """
 
 import atexit

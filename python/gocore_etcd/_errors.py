@@ -101,7 +101,7 @@ class ConflictError(EtcdError):
 
 
 class NotAcquiredError(EtcdError):
-    """Another client holds the lock or leadership."""
+    """Never raised: only C has this status. Here a taken lock is None from ``try_lock``, or DeadlineExceededError."""
 
     kind = ErrorKind.NOT_ACQUIRED
 

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any, Literal, TypeAlias, TypedDict, TypeVar, U
 from ._errors import invalid
 from ._internal.shared.arguments import Key, Value, key_bytes, lease_id, value_bytes
 from ._internal.shared.pickling import with_added_fields
-from ._native import KeyValue
+from ._native import Guard, KeyValue
 
 if TYPE_CHECKING:
     from ._internal.lease.calls import LeaseBase
@@ -88,7 +88,9 @@ def _checked_tuple(argument: str, values: Sequence[T], kind: type[T]) -> tuple[T
     given = tuple(values)
     for index, each in enumerate(given):
         if not isinstance(each, kind):
-            raise TypeError(f"{argument}[{index}] must be {kind.__name__}, not {type(each).__name__}")
+            is_guard = isinstance(each, Guard) or callable(getattr(each, "guard", None))
+            hint = ": pass it to kv.txn as guard=" if is_guard else ""
+            raise TypeError(f"{argument}[{index}] must be {kind.__name__}, not {type(each).__name__}{hint}")
     return given
 
 

@@ -11,11 +11,11 @@ from ._member import START_TIMEOUT, Member, RequestFailedError, find_etcd
 if TYPE_CHECKING:
     from types import TracebackType
 
-    from gocore_etcd import KeyValue, Leadership, Lease, Lock, Registration, aio
+    from gocore_etcd import KeyValue, Leadership, Lease, Lock, Publication, Registration, Run, aio
 
-    _Leased: TypeAlias = (
-        Lease | Lock | Leadership | Registration | aio.Lease | aio.Lock | aio.Leadership | aio.Registration | KeyValue
-    )
+    _Blocking: TypeAlias = Lease | Lock | Leadership | Run | Registration | Publication
+    _Asyncio: TypeAlias = aio.Lease | aio.Lock | aio.Leadership | aio.Run | aio.Registration | aio.Publication
+    _Leased: TypeAlias = _Blocking | _Asyncio | KeyValue
 
 __all__ = ["Etcd"]
 

@@ -118,6 +118,15 @@ def test_what_has_a_lease_can_expire(etcd, etcd_client, until, run_with_aio_clie
     etcd.expire(leadership)
     assert leadership.wait_lost(timeout=60)
 
+    run = etcd_client.once("report", every=3600)
+    etcd.expire(run)
+    assert run.wait_lost(timeout=60)
+
+    with etcd_client.kv.publish("/worker", "idle") as publication:
+        first = publication.lease_id
+        etcd.expire(publication)
+        until(lambda: publication.lease_id != first and publication.state is RegistrationState.REGISTERED)
+
     registration = etcd_client.register(Descriptor("billing", "1", "h:1"))
     first = registration.lease_id
     etcd.expire(registration)

@@ -123,3 +123,10 @@ def test_a_call_of_a_view_says_that_etcd_cannot_be_reached(api, until):
         client.service_view("billing") as view,
     ):
         until(lambda: "cannot reach etcd" in message())
+
+
+def test_a_guard_among_the_conditions_names_its_argument(etcd_client):
+    with etcd_client.lock("report") as lock, etcd_client.campaign("report", "me") as leadership:
+        for guard in (lock.guard(), lock, leadership.guard(), leadership):
+            with pytest.raises(TypeError, match=r"when\[0\] must be Compare.*guard="):
+                etcd_client.kv.txn([guard])
