@@ -6,7 +6,8 @@
 //! `gocore_etcd_core::bridge` has what C and Python share: waiting, cancelling, forks and errors.
 //!
 //! # Layout
-//! The modules have the names of the core's. The functions of `x.rs` that do not block are in `x/callbacks.rs`.
+//! The modules have the names of the core's. Functions that do not block stand beside the blocking ones, or in a
+//! `callbacks.rs`.
 //! - [`common`]: what all other modules share, such as arguments, errors, callbacks, and the code common to locks,
 //!   leaderships and leases
 //! - [`client`], [`cluster`]
@@ -17,8 +18,8 @@
 //!
 //! # Why the functions are not `unsafe`
 //! The functions receive raw pointers, whose validity nobody can check. They rely on the conventions in the header's
-//! preamble, and only `args` and `out` dereference them. Marking each of the more than 200 functions
-//! `unsafe` would add no information, and no Rust code calls them.
+//! preamble, and only `args` and `out` dereference them. Marking each function `unsafe` would add no information, and
+//! no Rust code calls them.
 
 #![cfg_attr(not(test), deny(clippy::disallowed_methods))]
 // The types are named as in C.

@@ -5,7 +5,7 @@
 //! names the argument. `op` is the name of the operation, for errors.
 
 use std::borrow::Cow;
-use std::ffi::{CStr, c_char, c_void};
+use std::ffi::{CStr, c_char, c_int, c_void};
 use std::fmt::Display;
 use std::mem::MaybeUninit;
 use std::panic::{AssertUnwindSafe, catch_unwind};
@@ -54,6 +54,12 @@ pub(crate) fn read_with_signals_blocked_or<T, R>(handle: *const T, fallback: R, 
     read_handle_or(handle, fallback, read)
 }
 
+/// Borrows a value that the library has lent to a callback, in order to change it. None for NULL.
+pub(crate) fn exclusive<'a, T>(value: *mut T) -> Option<&'a mut T> {
+    // SAFETY: by the conventions it is NULL or what the running callback has received, which only this thread uses.
+    unsafe { value.as_mut() }
+}
+
 /// A UTF-8 string that ends with NUL.
 pub(crate) fn string<'a>(op: &'static str, argument: &str, text: *const c_char) -> Result<&'a str> {
     optional_string(op, argument, text)?.ok_or_else(|| invalid(op, argument, "must not be NULL"))
@@ -76,6 +82,22 @@ pub(crate) fn lossy_string<'a>(op: &'static str, argument: &str, text: *const c_
     }
     // SAFETY: as in `optional_string`.
     Ok(unsafe { CStr::from_ptr(text) }.to_string_lossy())
+}
+
+/// The arguments of `main` after the program's name, in any encoding.
+pub(crate) fn main_arguments<'a>(
+    op: &'static str,
+    argc: *const c_int,
+    argv: *const *mut c_char,
+) -> Result<Vec<&'a CStr>> {
+    let count = usize::try_from(array(op, "argc", argc, 1)?[0]);
+    let count = count.map_err(|_| invalid(op, "argc", "must not be negative"))?;
+    let given = array(op, "argv", argv, count)?.get(1..).unwrap_or_default();
+    if given.iter().any(|arg| arg.is_null()) {
+        return Err(invalid(op, "argv", "must not contain NULL"));
+    }
+    // SAFETY: as in `optional_string`.
+    Ok(given.iter().map(|arg| unsafe { CStr::from_ptr(*arg) }).collect())
 }
 
 /// Bytes with their length. NULL is allowed if the length is 0.

@@ -1,6 +1,6 @@
 //! Passes results to C, and frees them.
 
-use std::ffi::{CString, c_char};
+use std::ffi::{CStr, CString, c_char, c_int};
 use std::ptr;
 use std::time::Duration;
 
@@ -40,6 +40,23 @@ impl Out<c_char> {
         // SAFETY: as in `give`.
         unsafe { self.0.write(text.into_raw()) };
     }
+}
+
+/// Leaves only the program's name and `kept` in the arguments of `main`, which `args::main_arguments` has accepted.
+pub(crate) fn keep_main_arguments<'a>(
+    argc: *mut c_int,
+    argv: *mut *mut c_char,
+    kept: impl ExactSizeIterator<Item = &'a CStr>,
+) {
+    // SAFETY: `main_arguments` has read it.
+    let before = unsafe { argc.read() };
+    let Some(count) = c_int::try_from(kept.len() + 1).ok().filter(|count| *count < before) else { return };
+    for (index, arg) in (1..).zip(kept.map(|arg| arg.as_ptr().cast_mut()).chain([ptr::null_mut()])) {
+        // SAFETY: `argv` has `before` elements, which is more than `index`, and the caller lets them be changed.
+        unsafe { argv.add(index).write(arg) };
+    }
+    // SAFETY: it was read above, and the caller lets it be changed.
+    unsafe { argc.write(count) };
 }
 
 /// A UTF-8 string that C borrows. It ends with NUL and may also contain NUL, because other programs can write any

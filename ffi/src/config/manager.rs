@@ -37,7 +37,7 @@ pub(crate) use self::inner::{ManagerInner, ManagerShared};
 pub(crate) use self::update_callback::{CompletionCallback, UpdateCallback};
 use self::validator::Validator;
 use crate::common::args::{
-    Handle, VersionedStruct, handle, optional_handle, parse_timeout, read_with_signals_blocked_or, string,
+    Handle, VersionedStruct, exclusive, handle, optional_handle, parse_timeout, read_with_signals_blocked_or, string,
 };
 use crate::common::background::{Background, RuntimeGuard};
 use crate::common::callback::user_data::UserData;
@@ -260,7 +260,7 @@ pub type gocore_etcd_config_update_callback =
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_config_draft_set(draft: *mut gocore_etcd_config_draft, json: *const c_char) {
     let op = "config.update";
-    if let Some(draft) = borrow_draft(draft) {
+    if let Some(draft) = exclusive(draft) {
         draft.document = Some(ffi_call_without_status(op, || {
             let parsed = document(op, "json", json)?;
             Ok(if draft.keeps_number_spelling { parsed.with_texts_of_json(string(op, "json", json)?) } else { parsed })
@@ -276,12 +276,6 @@ fn run_update_callback(change: ChangeFunction, user: &UserData, json: &CStr) -> 
     let mut draft = gocore_etcd_config_draft { document: None, keeps_number_spelling: false };
     user.call(|data| change(data, json.as_ptr(), &mut draft));
     draft.document
-}
-
-/// Borrows the draft that a callback has received. None for NULL.
-fn borrow_draft<'a>(draft: *mut gocore_etcd_config_draft) -> Option<&'a mut gocore_etcd_config_draft> {
-    // SAFETY: the caller passes the draft that its callback has received, and that only this thread uses.
-    unsafe { draft.as_mut() }
 }
 
 /// Changes the newest configuration: reads it, lets `change` change it, and stores the result as

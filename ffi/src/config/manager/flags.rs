@@ -6,13 +6,12 @@
 use std::ffi::{CStr, CString, OsStr, c_char, c_int};
 use std::os::unix::ffi::OsStrExt;
 
-use gocore_etcd_core::bridge::invalid;
 use gocore_etcd_core::config::FlagOptions;
 
-use crate::common::args::{array, flag, handle, must_be_zero, optional_string, string};
+use crate::common::args::{array, flag, handle, main_arguments, must_be_zero, optional_string, string};
 use crate::common::entry_point::{OK, ffi_call};
 use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
-use crate::common::out::Out;
+use crate::common::out::{Out, keep_main_arguments};
 use crate::config::manager::gocore_etcd_config_manager;
 
 /// What the help text says about one flag. An element of an array, to be initialised with zeros.
@@ -53,7 +52,6 @@ impl AsRef<OsStr> for Argument<'_> {
 /// waits. Errors: INVALID_ARGUMENT, with the name of the flag if its value is missing or has another type than the
 /// default. Since 0.3.
 #[unsafe(no_mangle)]
-#[expect(clippy::not_unsafe_ptr_arg_deref, reason = "only C calls it, under the conventions of the header")]
 pub extern "C" fn gocore_etcd_config_manager_parse_args(
     manager: *mut gocore_etcd_config_manager,
     argc: *mut c_int,
@@ -78,24 +76,9 @@ pub extern "C" fn gocore_etcd_config_manager_parse_args(
                 options = options.secret(path);
             }
         }
-        let count = usize::try_from(array(op, "argc", argc, 1)?[0]);
-        let count = count.map_err(|_| invalid(op, "argc", "must not be negative"))?;
-        let given = array(op, "argv", argv, count)?.get(1..).unwrap_or_default();
-        if given.iter().any(|arg| arg.is_null()) {
-            return Err(invalid(op, "argv", "must not contain NULL"));
-        }
-        // SAFETY: by the header's conventions these are strings that end with NUL and stay valid during the call.
-        let given: Vec<_> = given.iter().map(|arg| Argument(unsafe { CStr::from_ptr(*arg) })).collect();
-        let parsed = manager.inner.engine.parse_args(given, &options)?;
-        if parsed.rest.len() + 1 < count {
-            let rest = parsed.rest.iter().map(|arg| arg.0.as_ptr().cast_mut()).chain([std::ptr::null_mut()]);
-            for (index, arg) in (1..).zip(rest) {
-                // SAFETY: `argv` has `count` elements, which is more than `index`, and the caller lets them be changed.
-                unsafe { argv.add(index).write(arg) };
-            }
-            // SAFETY: it was read above, and the caller lets it be changed. The number is less than before.
-            unsafe { argc.write(parsed.rest.len() as c_int + 1) };
-        }
+        let given = main_arguments(op, argc, argv)?.into_iter().map(Argument);
+        let parsed = manager.inner.engine.parse_args(given.collect::<Vec<_>>(), &options)?;
+        keep_main_arguments(argc, argv, parsed.rest.iter().map(|arg| arg.0));
         if let Some(help) = help {
             help.give_string(CString::new(parsed.help.replace('\0', "\\0")).unwrap_or_default());
         }
