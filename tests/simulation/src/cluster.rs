@@ -93,6 +93,8 @@ struct Inner {
 struct Term {
     number: u64,
     leader: Option<usize>,
+    /// Whether the leader has frozen, and the followers still pass their requests to it.
+    is_stalled: bool,
 }
 
 #[derive(Debug)]
@@ -135,7 +137,7 @@ impl Cluster {
         let cluster = Self(Arc::new(Inner {
             store: Mutex::new(Store::new()),
             members: members.collect(),
-            term: watch::Sender::new(Term { number: 2, leader: Some(0) }),
+            term: watch::Sender::new(Term { number: 2, leader: Some(0), is_stalled: false }),
             committed: watch::Sender::new(1),
             leases_changed: watch::Sender::new(()),
             busy_until: Mutex::default(),
@@ -204,6 +206,7 @@ impl Cluster {
     ) -> Result<(i64, T), RpcError> {
         let deadline = Instant::now() + REQUEST_TIMEOUT;
         let term = self.leader_for(member, deadline).await?;
+        self.pass_to_leader().await?;
         let commit_at = {
             let mut busy_until = locked(&self.0.busy_until);
             let commit_at =
@@ -232,6 +235,10 @@ impl Cluster {
     pub(crate) async fn catch_up(&self, member: usize) -> Result<i64, RpcError> {
         let deadline = Instant::now() + REQUEST_TIMEOUT;
         let term = self.leader_for(member, deadline).await?;
+        if self.0.term.borrow().is_stalled {
+            // Never fails: `self` owns the sender.
+            let _ = self.0.term.subscribe().wait_for(|next| next.number > term && next.leader.is_some()).await;
+        }
         let (committed, issued) = (*self.0.committed.borrow(), locked(&self.0.users).index);
         let mut applied = self.subscribe_applied_revision(member);
         let mut newest_token = self.0.members[member].token_index.subscribe();
@@ -253,9 +260,19 @@ impl Cluster {
     /// exist.
     pub(crate) async fn renew(&self, member: usize, lease: i64) -> Result<(i64, i64), RpcError> {
         self.leader_for(member, Instant::now() + REQUEST_TIMEOUT).await?;
+        self.pass_to_leader().await?;
         let ttl = locked(&self.0.store).renew(lease, self.clock());
         self.0.leases_changed.send_replace(());
         Ok((*self.subscribe_applied_revision(member).borrow(), ttl))
+    }
+
+    /// Fails after etcd's timeout if the leader is frozen, although another is elected meanwhile.
+    pub(crate) async fn pass_to_leader(&self) -> Result<(), RpcError> {
+        if self.0.term.borrow().is_stalled {
+            sleep(REQUEST_TIMEOUT).await;
+            return Err(rpc_error::TIMED_OUT_LEADER);
+        }
+        Ok(())
     }
 
     fn commit<T>(&self, change: impl FnOnce(&mut Store, LeaseClock) -> T) -> (i64, T) {
@@ -280,7 +297,7 @@ impl Cluster {
     async fn leader_for(&self, member: usize, deadline: Instant) -> Result<u64, RpcError> {
         let mut term = self.0.term.subscribe();
         loop {
-            let Term { number, leader } = *term.borrow_and_update();
+            let Term { number, leader, .. } = *term.borrow_and_update();
             match (leader, self.isolated_until(member)) {
                 (Some(_), None) => return Ok(number),
                 (None, _) => match timeout_at(deadline, term.changed()).await {
@@ -376,6 +393,12 @@ impl Cluster {
     pub(crate) fn connections(&self, client: &str) -> (usize, usize) {
         let of_members = self.0.members.iter().map(|member| member.paths.for_client(client).connections());
         of_members.fold((0, 0), |sum, (open, opened)| (sum.0 + open, sum.1 + opened))
+    }
+
+    /// The members to which a client has an open connection.
+    pub(crate) fn connected_members(&self, client: &str) -> Vec<usize> {
+        let is_connected = |member: &usize| self.0.members[*member].paths.for_client(client).connections().0 > 0;
+        (0..self.member_count()).filter(is_connected).collect()
     }
 
     /// Connects `client` to `member`. Returns the client's end and the member's end of the connection.

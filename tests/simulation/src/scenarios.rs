@@ -6,6 +6,7 @@ use crate::cluster::Settings;
 use crate::world::{Options, Report, run};
 
 mod addresses;
+mod calls;
 mod config;
 mod discovery;
 mod election;
@@ -29,6 +30,7 @@ mod quiet;
 mod restore;
 mod services;
 mod shared;
+mod spread;
 mod status;
 mod watch;
 
@@ -100,6 +102,20 @@ pub const ALL: &[Scenario] = &[
         run: |options, settings| {
             let auth_token_ttl = settings.auth_token_ttl.and(Some(TOKEN_TTL));
             run(options, Settings { members: 3, auth_token_ttl, ..settings }, failover::run)
+        },
+    },
+    Scenario {
+        name: "calls",
+        run: |options, settings| {
+            let auth_token_ttl = settings.auth_token_ttl.and(Some(TOKEN_TTL));
+            run(options, Settings { members: 3, auth_token_ttl, ..settings }, calls::run)
+        },
+    },
+    Scenario {
+        name: "spread",
+        run: |options, settings| {
+            let auth_token_ttl = settings.auth_token_ttl.and(Some(TOKEN_TTL));
+            run(options, Settings { members: 3, auth_token_ttl, ..settings }, spread::run)
         },
     },
     Scenario {

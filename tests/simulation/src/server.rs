@@ -117,6 +117,7 @@ impl Member {
             }),
             "LeaseTimeToLive" => respond!(request: PbLeaseTimeToLiveRequest => {
                 let clock = self.cluster.clock();
+                self.cluster.pass_to_leader().await?;
                 let revision = self.cluster.catch_up(self.index).await;
                 revision.map(|at| {
                     (at, self.cluster.read_store(|store| store.time_to_live(request.id, request.keys, clock)))

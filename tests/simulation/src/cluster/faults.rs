@@ -23,6 +23,13 @@ impl Cluster {
         self.isolate_until(member, end);
     }
 
+    /// Freezes the leader. Until the followers notice that, what they pass to it is lost.
+    pub(crate) fn freeze_leader(&self, duration: Duration) {
+        let leader = self.0.term.borrow().leader.expect("there is a leader");
+        self.0.term.send_modify(|term| term.is_stalled = true);
+        self.freeze(leader, duration);
+    }
+
     /// Freezes a member, which also refuses new connections, as if its port had been closed.
     pub(crate) fn freeze_and_refuse(&self, member: usize, duration: Duration) {
         trace!("member {member} refuses new connections");
@@ -185,7 +192,7 @@ impl Cluster {
 
     /// Elects another leader if the current one cannot reach the others.
     async fn elect_if_needed(self) {
-        let Term { number, leader } = *self.0.term.borrow();
+        let Term { number, leader, .. } = *self.0.term.borrow();
         let reachable = self.reachable();
         if leader.is_none_or(|leader| reachable.contains(&leader) && 2 * reachable.len() > self.member_count()) {
             return;
@@ -213,6 +220,6 @@ impl Cluster {
         if leader.is_some() {
             self.commit(|store, clock| store.extend_leases(clock));
         }
-        self.0.term.send_modify(|term| *term = Term { number: term.number + 1, leader });
+        self.0.term.send_modify(|term| *term = Term { number: term.number + 1, leader, is_stalled: false });
     }
 }

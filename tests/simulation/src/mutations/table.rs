@@ -105,6 +105,13 @@ pub const ALL: &[Mutation] = &[
         new: "|_| may_share && !MUTATED",
     },
     Mutation {
+        name: "copy-for-a-new-leader-sent-to-the-old-one",
+        scenario: "calls",
+        file: "transport/unary/retry.rs",
+        old: "in_old_term = Some(others);",
+        new: "in_old_term = Some(others).filter(|_| !MUTATED);",
+    },
+    Mutation {
         name: "current-while-disconnected",
         scenario: "status",
         file: "protocol/watch/staleness.rs",
@@ -152,6 +159,13 @@ pub const ALL: &[Mutation] = &[
         file: "coordination/lock_session/fence.rs",
         old: "let put =",
         new: "if MUTATED { return Ok(()); } let put =",
+    },
+    Mutation {
+        name: "first-member-kept-by-all",
+        scenario: "spread",
+        file: "transport/routing/picker.rs",
+        old: "self.index_of(*kept_open)",
+        new: "self.index_of(*kept_open).or(MUTATED.then_some(0))",
     },
     Mutation {
         name: "gap-before-a-watch-ignored",
@@ -211,6 +225,13 @@ pub const ALL: &[Mutation] = &[
         file: "coordination/publisher/task/write.rs",
         old: "Precondition::ModRevision(revision) => {",
         new: "Precondition::ModRevision(_) if MUTATED => put.otherwise(Op::get(key)), Precondition::ModRevision(revision) => {",
+    },
+    Mutation {
+        name: "jwt-not-replaced-at-its-expiry",
+        scenario: "ordinary",
+        file: "transport/token.rs",
+        old: "token.version == version &&",
+        new: "token.version == version && !MUTATED &&",
     },
     Mutation {
         name: "jwt-used-until-it-expires",
@@ -340,6 +361,13 @@ pub const ALL: &[Mutation] = &[
         file: "transport/unary/retry.rs",
         old: "asking, if ",
         new: "asking, if !MUTATED && ",
+    },
+    Mutation {
+        name: "new-leader-not-preferred",
+        scenario: "calls",
+        file: "transport/routing/picker.rs",
+        old: "!is_stream && health",
+        new: "!is_stream && !MUTATED && health",
     },
     Mutation {
         name: "new-token-not-used",
@@ -511,6 +539,13 @@ pub const ALL: &[Mutation] = &[
         new: "|| responses.is_receiving() || MUTATED",
     },
     Mutation {
+        name: "single-renewal-not-copied",
+        scenario: "calls",
+        file: "transport/streams/single_renewal.rs",
+        old: "self.slowness()) =>",
+        new: "self.slowness()), if !MUTATED =>",
+    },
+    Mutation {
         name: "slow-login-repeated",
         scenario: "fleet",
         file: "transport/unary/authentication.rs",
@@ -551,6 +586,13 @@ pub const ALL: &[Mutation] = &[
         file: "discovery/instance_tracker.rs",
         old: "gone.iter()",
         new: "gone.iter().filter(|_| !MUTATED)",
+    },
+    Mutation {
+        name: "time-to-live-not-copied",
+        scenario: "calls",
+        file: "transport/unary/retry.rs",
+        old: "|| method.is_read_at_leader",
+        new: "|| method.is_read_at_leader && !MUTATED",
     },
     Mutation {
         name: "turn-not-confirmed",

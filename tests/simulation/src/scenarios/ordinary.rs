@@ -67,6 +67,20 @@ pub(super) async fn run(world: World) {
     if logins > max_logins || failures > 0 {
         report_violation(format!("there were {logins} logins, and {failures} failures in etcd"));
     }
+    if has_jwts && cluster.has_users() {
+        lease_just_before_the_jwt_expires(&world).await;
+    }
+}
+
+/// The token was not in use when its replacement was due.
+async fn lease_just_before_the_jwt_expires(world: &World) {
+    let client = world.client("late").await;
+    sleep(TOKEN_TTL.mul_f64(0.96)).await;
+    let (_lease, failures) = (client.lease(PAUSE).await.expect("etcd is healthy"), log::failures());
+    sleep(3 * PAUSE).await;
+    if log::failures() > failures {
+        report_violation("etcd has refused a renewal with an expired JWT".to_owned());
+    }
 }
 
 async fn in_round_trips<T>(expected: u32, name: &str, call: impl Future<Output = Result<T>>) -> T {
