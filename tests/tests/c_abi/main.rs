@@ -7,6 +7,7 @@ mod asan;
 mod classes;
 mod docs;
 mod documented_watches;
+mod every_call;
 mod examples;
 mod fixtures;
 mod formats;
