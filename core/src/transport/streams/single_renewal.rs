@@ -30,14 +30,13 @@ impl Transport {
     pub(crate) async fn renew_lease(&self, id: i64, deadline: Deadline, sent: &AtomicBool) -> Result<i64> {
         self.log_in(OP, deadline).await?;
         let mut attempts = InFlightAttempts::new(None);
-        let (mut avoid, mut is_silent, mut may_keep_token) = (Some(Vec::new()), false, true);
+        let (mut avoid, mut awaits_leader, mut may_keep_token) = (Some(Vec::new()), false, true);
         loop {
             if let Some(avoid) = avoid.take() {
                 attempts.make_room(true);
                 attempts.start(Attempt::of_single_renewal(avoid), |attempt| self.renew_on_stream(id, attempt, sent));
-                is_silent = false;
             }
-            let silent_in_term = attempts.term().filter(|_| is_silent);
+            let silent_in_term = attempts.term().filter(|_| awaits_leader);
             tokio::select! {
                 biased;
                 (attempt, result) = attempts.next_finished() => match result {
@@ -53,10 +52,10 @@ impl Transport {
                     }
                     result => return result,
                 },
-                in_old_term = self.wait_for_leader_after(silent_in_term) => avoid = Some(in_old_term),
+                in_old_term = self.wait_for_leader_after(silent_in_term) => (avoid, awaits_leader) = (Some(in_old_term), false),
                 () = sleep(SILENCE_TIMEOUT + self.slowness()) => {
                     attempts.ask_for_term();
-                    (avoid, is_silent) = ((!attempts.is_full()).then(|| attempts.endpoints()), true);
+                    (avoid, awaits_leader) = ((!attempts.is_full()).then(|| attempts.endpoints()), true);
                 }
             }
         }

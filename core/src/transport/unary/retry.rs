@@ -119,8 +119,8 @@ impl Transport {
         };
         let needs_leader = !call.kind.is_read() && !method.is_raw;
         let follows_leader = call.kind == CallKind::Repeatable || method.is_read_at_leader;
-        // The endpoints that the copy for a new leader avoids.
-        let mut in_old_term = None;
+        // Whether a new leader would get a copy, and the endpoints that this copy avoids.
+        let (mut awaits_leader, mut in_old_term) = (false, None);
         loop {
             while matches!(next, RetryDecision::Start | RetryDecision::StartTwo) {
                 if call.kind == CallKind::Write && self.0.router.shared.health().holds_back_writes() {
@@ -149,7 +149,7 @@ impl Transport {
                 _ => SILENCE_TIMEOUT + self.slowness(),
             };
             let wait = deadline(&attempts).remaining().map_or(wait, |left| left.min(wait));
-            let silent_in_term = silence.filter(|_| follows_leader).and_then(|_| attempts.term());
+            let silent_in_term = awaits_leader.then(|| attempts.term()).flatten();
             tokio::select! {
                 biased;
                 (attempt, result) = attempts.next_finished() => {
@@ -197,6 +197,7 @@ impl Transport {
                     }
                 }
                 others = self.wait_for_leader_after(silent_in_term) => {
+                    awaits_leader = false;
                     in_old_term = Some(others);
                     next = policy.on_no_response(attempts.make_room(true), true);
                 }
@@ -215,6 +216,7 @@ impl Transport {
                     }
                     let silence = *silence.get_or_insert_with(|| (SuspendAwareInstant::now().minus(wait), fastrand::f64()));
                     if follows_leader {
+                        awaits_leader = true;
                         attempts.ask_for_term();
                     }
                     next = self.handle_silence(call, &mut attempts, policy, silence);
