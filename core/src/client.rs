@@ -254,10 +254,11 @@ impl Client {
         Err(self.0.transport.with_known_cause(error))
     }
 
-    /// Why etcd is unavailable, if the client knows. For the messages of the program gocore-etcd.
+    /// Adds why etcd is unavailable to a message of the program gocore-etcd, if the client knows that.
     #[doc(hidden)]
-    pub fn known_cause(&self) -> Option<String> {
-        self.0.transport.known_cause_beyond("")
+    pub fn with_known_cause(&self, message: &str) -> String {
+        let cause = self.0.transport.known_cause_beyond(message);
+        cause.map_or_else(|| message.to_owned(), |cause| format!("{message}: {cause}"))
     }
 
     /// Prepares for closing within `limit`: half of the time is for running work, except that of the caller.

@@ -33,10 +33,13 @@ pub(super) struct LiveReports<'a> {
     leases_asked_at: Option<Instant>,
 }
 
+fn no_reports(client: &Client) -> Failure {
+    Failure::new(failure::UNAVAILABLE, client.with_known_cause("etcd does not send the reports; nothing was changed"))
+}
+
 impl<'a> LiveReports<'a> {
     pub(super) async fn start(client: &'a Client, source: &'a EtcdSource) -> CliResult<Self> {
         let mut watch = Reports(source).watch()?;
-        let unavailable = |_| Failure::new(failure::UNAVAILABLE, "etcd does not send the reports; nothing was changed");
         let connect = async {
             let reports = watch.next().await;
             // The first reports are read before the watch connects, which must not count as an outage.
@@ -45,8 +48,13 @@ impl<'a> LiveReports<'a> {
             }
             reports
         };
-        let reports = timeout(START_TIMEOUT, connect).await.map_err(unavailable)??;
+        let reports = timeout(START_TIMEOUT, connect).await.map_err(|_| no_reports(client))??;
         Ok(Self { client, source, watch, reports, leases_asked_at: None })
+    }
+
+    /// Fails if the watch of the reports is disconnected. For use before anything is changed.
+    pub(super) fn check_connected(&self) -> CliResult<()> {
+        if self.is_disconnected() { Err(no_reports(self.client)) } else { Ok(()) }
     }
 
     /// Waits for a moment, and returns whether the reports have changed.

@@ -144,9 +144,7 @@ impl<'a> Waiter<'a> {
             self.live.check_renewals(current, &mut renewals).await?;
             self.live.refresh().await?;
         }
-        if self.live.is_disconnected() {
-            return Err(Failure::new(failure::UNAVAILABLE, "etcd does not send the reports; nothing was changed"));
-        }
+        self.live.check_connected()?;
         let why = format!(
             "instances keep crashing with the stored {name}, so any change would be rolled back; nothing was changed. \
              To repair it, save without --rollback-if-refused"

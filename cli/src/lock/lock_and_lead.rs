@@ -180,7 +180,7 @@ impl LockArguments {
             Err(_) if is_available(client).await => Err(taken(format!(", even after {max_wait:?}"))),
             Err(_) => {
                 let why = format!("the lock {name} was not acquired within {max_wait:?}: etcd does not answer");
-                Err(Failure::new(failure::UNAVAILABLE, why))
+                Err(Failure::new(failure::UNAVAILABLE, client.with_known_cause(&why)))
             }
         }
     }

@@ -64,6 +64,24 @@ async fn a_timeout_that_passes_while_etcd_does_not_answer_exits_as_unavailable()
 }
 
 #[tokio::test]
+async fn a_timeout_names_the_failure_of_the_endpoint() {
+    let (shell, proxy) = Shell::open().await.behind_proxy();
+    let _held = shell.client.lock("a", Duration::from_secs(30)).await.unwrap();
+    let mut job = shell.start(&["lock", "a", "--timeout", "5", "--", "echo", "started"]);
+    let queued = async || shell.client.kv().list(shell.client.below(["locks"])).await.unwrap().kvs.get(1).map(drop);
+    eventually(WAIT_TIMEOUT, "it waits", queued).await;
+    proxy.reset_and_refuse_connections();
+    let message = loop {
+        let line = job.stderr_line().await;
+        if line.contains("was not acquired") {
+            break line;
+        }
+    };
+    assert!(message.contains(&proxy.endpoint()), "{message:?}");
+    assert_eq!(job.exited().await.code(), Some(EXIT_UNAVAILABLE));
+}
+
+#[tokio::test]
 async fn a_check_that_fails_prints_json_with_every_endpoint() {
     let (shell, first) = Shell::open().await.with_env("ETCDCTL_DIAL_TIMEOUT", "300ms").behind_proxy();
     let (shell, second) = shell.behind_proxy();

@@ -82,6 +82,7 @@ pub struct ClientConfig {
     pub(crate) credentials: Option<Credentials>,
     pub(crate) tls: Option<TlsConfig>,
     pub(crate) dial_timeout: Duration,
+    pub(crate) connect_limit: Duration,
     pub(crate) request_timeout: Duration,
     pub(crate) auto_sync_interval: Option<Duration>,
     pub(crate) ping_interval: Duration,
@@ -117,6 +118,7 @@ impl ClientConfig {
             credentials: None,
             tls: None,
             dial_timeout: DIAL_TIMEOUT,
+            connect_limit: Duration::MAX,
             request_timeout: REQUEST_TIMEOUT,
             auto_sync_interval: None,
             ping_interval: PING_INTERVAL,
@@ -165,6 +167,15 @@ impl ClientConfig {
     /// How long connecting may take in total. Default: 5 s.
     pub fn dial_timeout(mut self, timeout: Duration) -> Self {
         self.dial_timeout = or_default(timeout, DIAL_TIMEOUT);
+        self
+    }
+
+    /// Ends connecting after `limit` if that is shorter than the dial timeout, which later connections keep. For the
+    /// program gocore-etcd, whose own timeout would end the call without its cause.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn connect_limit(mut self, limit: Duration) -> Self {
+        self.connect_limit = limit;
         self
     }
 

@@ -152,7 +152,7 @@ impl ContenderQueue {
         let kv_client = self.kv_client.clone().with_op(request.op).with_deadline(request.deadline);
         request.deadline.run_within(self.withdrawals.finished(&queue)).await.map_err(|_| {
             let error = Error::new(ErrorKind::DeadlineExceeded, request.op).with_key(request.key);
-            kv_client.transport().with_endpoint_failures(error.with_detail("this client is still releasing it"))
+            kv_client.transport().with_known_cause(error.with_detail("this client is still releasing it"))
         })?;
         if queue::would_wait(&kv_client, &queue, request.mode)
             .await

@@ -63,7 +63,7 @@ impl Transport {
                 transport.on_connected(&prefix, request_timeout).await;
             });
         } else {
-            if let Err(error) = transport.verify(config.dial_timeout).await {
+            if let Err(error) = transport.verify(config.dial_timeout.min(config.connect_limit)).await {
                 transport.endpoints().iter().for_each(|endpoint| endpoint.remove());
                 return Err(error.with_op(OP));
             }
@@ -155,21 +155,6 @@ impl Transport {
         let mut connecting: FuturesUnordered<_> = connections.iter().map(Connection::establish).collect();
         while connecting.next().await?.is_err() {}
         Some(self.log_in(OP, deadline).await)
-    }
-
-    /// If no endpoint is healthy, adds the failures of the endpoints to a timeout error as its cause.
-    pub(crate) fn with_endpoint_failures(&self, error: Error) -> Error {
-        let endpoints = self.endpoints();
-        if endpoints.iter().any(|endpoint| endpoint.state() == HealthState::Healthy) {
-            return error;
-        }
-        let failures: Vec<_> = endpoints.iter().filter_map(|endpoint| endpoint.failure()).collect();
-        let causes: Vec<_> = failures.iter().map(|failure| failure.message.as_str()).collect();
-        if causes.is_empty() {
-            error
-        } else {
-            error.with_source(format!("etcd cannot be reached: {}", causes.join("; ")))
-        }
     }
 
     /// Whether etcd answers a linearizable read.

@@ -132,7 +132,7 @@ impl Sessions {
                 Err(_) => {
                     let error = Error::new(ErrorKind::DeadlineExceeded, op);
                     let error = error.with_detail("no session could be started in time");
-                    return Err(self.0.kv_client.transport().with_endpoint_failures(error));
+                    return Err(self.0.kv_client.transport().with_known_cause(error));
                 }
             }
         }

@@ -101,7 +101,7 @@ impl QueueEntry {
             () = event => Ok(()),
             () = request.deadline.wait_until_passed() => {
                 let transport = self.client_state.kv_client.transport();
-                Err(transport.with_endpoint_failures(Error::new(ErrorKind::DeadlineExceeded, request.op)).with_key(request.key))
+                Err(transport.with_known_cause(Error::new(ErrorKind::DeadlineExceeded, request.op)).with_key(request.key))
             }
         }
     }
