@@ -27,6 +27,7 @@ mod ordinary;
 mod pages;
 mod progress;
 mod quiet;
+mod recovery;
 mod restore;
 mod services;
 mod shared;
@@ -116,6 +117,13 @@ pub const ALL: &[Scenario] = &[
         run: |options, settings| {
             let auth_token_ttl = settings.auth_token_ttl.and(Some(TOKEN_TTL));
             run(options, Settings { members: 3, auth_token_ttl, ..settings }, spread::run)
+        },
+    },
+    Scenario {
+        name: "recovery",
+        run: |options, settings| {
+            let auth_token_ttl = settings.auth_token_ttl.or(Some(TOKEN_TTL));
+            run(options, Settings { auth_token_ttl, ..settings }, recovery::run)
         },
     },
     Scenario {

@@ -55,6 +55,13 @@ pub(crate) struct Caller {
     version: u64,
 }
 
+/// What an operator has taken from the user for a while.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Denial {
+    Permissions,
+    Password,
+}
+
 /// What the user may do.
 #[derive(Debug)]
 pub(crate) struct Users {
@@ -62,6 +69,7 @@ pub(crate) struct Users {
     ttl: Option<Duration>,
     /// The user has all permissions below this prefix.
     prefix: &'static str,
+    pub(crate) denial: Option<Denial>,
     /// Incremented whenever the permissions change.
     version: u64,
     /// The index of the newest token.
@@ -82,6 +90,7 @@ impl Users {
         Self {
             ttl,
             prefix,
+            denial: None,
             version: 1,
             index: FIRST_INDEX,
             restores: 0,
@@ -119,7 +128,7 @@ impl Users {
 
     pub(crate) fn check_password(&self, request: &PbAuthenticateRequest) -> Result<(), RpcError> {
         self.ttl()?;
-        let is_right = request.name == NAME && request.password == PASSWORD;
+        let is_right = request.name == NAME && request.password == PASSWORD && self.denial != Some(Denial::Password);
         if is_right { Ok(()) } else { Err(rpc_error::WRONG_PASSWORD) }
     }
 
@@ -149,7 +158,7 @@ impl Users {
             () if self.ttl.is_none() || ranges.is_empty() => Ok(()),
             () if !caller.has_token => Err(rpc_error::NO_USER),
             () if caller.version != self.version => Err(rpc_error::OLD_AUTH_REVISION),
-            () if ranges.iter().all(is_allowed) => Ok(()),
+            () if ranges.iter().all(is_allowed) && self.denial != Some(Denial::Permissions) => Ok(()),
             () => Err(rpc_error::PERMISSION_DENIED),
         }
     }

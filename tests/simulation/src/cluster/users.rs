@@ -7,7 +7,7 @@ use super::{Cluster, Member};
 use crate::network::locked;
 use crate::rpc_error::{self, RpcError};
 use crate::trace;
-use crate::users::{self, Caller, KeyRange};
+use crate::users::{self, Caller, Denial, KeyRange};
 
 impl Cluster {
     pub(crate) fn has_users(&self) -> bool {
@@ -94,6 +94,13 @@ impl Cluster {
     /// Refuses a request for keys for which the caller has no permission.
     pub(crate) fn check_permission(&self, caller: Caller, keys: &[KeyRange]) -> Result<(), RpcError> {
         locked(&self.0.users).check_permission(caller, keys)
+    }
+
+    /// An operator removes the user's permissions or changes its password, or with None undoes that.
+    pub(crate) fn set_denial(&self, denial: Option<Denial>) {
+        trace!("the user lacks: {denial:?}");
+        locked(&self.0.users).denial = denial;
+        self.change_users();
     }
 
     /// An operator changes the permissions of users. This invalidates their tokens, and requests in flight are refused.

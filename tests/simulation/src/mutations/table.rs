@@ -126,6 +126,20 @@ pub const ALL: &[Mutation] = &[
         new: "let Some(kv) = key else { if MUTATED { return KeyState::Ours(self.seen_revision); }",
     },
     Mutation {
+        name: "denial-hides-malformed-value",
+        scenario: "recovery",
+        file: "config/etcd/tracker.rs",
+        old: "self.reported_errors.clear();",
+        new: "self.reported_errors.retain(|_, _| MUTATED);",
+    },
+    Mutation {
+        name: "denial-remembered",
+        scenario: "recovery",
+        file: "protocol/watch/consumer.rs",
+        old: "has failed.\n        if self.interruption.is_some()",
+        new: "has failed.\n        if self.interruption.is_some() && !MUTATED",
+    },
+    Mutation {
         name: "document-saved-over-a-newer-one",
         scenario: "config",
         file: "config/etcd/plan.rs",
