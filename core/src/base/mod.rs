@@ -9,6 +9,7 @@ pub(crate) mod concurrency_limit;
 pub(crate) mod descriptor;
 pub(crate) mod duration;
 pub(crate) mod error;
+pub(crate) mod escape;
 pub(crate) mod event_stream;
 pub(crate) mod key_parts;
 pub(crate) mod keyspace;

@@ -15,6 +15,7 @@ use tracing::{Event, Level, Metadata};
 use super::per_process::PerProcess;
 use super::queue::RingBuffer;
 
+use crate::base::escape::escape;
 use crate::base::sync::locked;
 
 /// How many records are kept for a slow listener before the oldest are dropped.
@@ -43,8 +44,8 @@ pub struct LogRecord {
     pub level: LogLevel,
     /// The module that logged it.
     pub target: &'static str,
-    /// The message, followed by its fields as ` name=value`. Never contains a secret. Message and fields are each
-    /// truncated at 8 KiB.
+    /// The message, followed by its fields as ` name=value`. Never contains a secret. Control characters are escaped,
+    /// and message and fields are each truncated at 8 KiB.
     pub text: String,
     /// The length in bytes of the message at the start of `text`.
     pub message_length: usize,
@@ -169,7 +170,7 @@ impl Visit for RecordText {
     }
 }
 
-/// A string with a maximum length. It ends with an ellipsis if it was truncated.
+/// One line with a maximum length. It ends with an ellipsis if it was truncated.
 #[derive(Default)]
 struct BoundedString {
     text: String,
@@ -181,6 +182,7 @@ impl Write for BoundedString {
         if self.is_full {
             return Err(fmt::Error);
         }
+        let more = &escape(more);
         let room = MAX_TEXT_BYTES.saturating_sub(self.text.len());
         if more.len() <= room {
             self.text.push_str(more);

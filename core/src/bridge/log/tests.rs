@@ -64,3 +64,11 @@ fn a_long_record_is_truncated_and_a_dropped_listener_is_removed() {
         std::thread::yield_now();
     }
 }
+
+#[test]
+fn a_record_is_one_line_without_terminal_escapes() {
+    let (log, _) = log_with_wake_count(LogLevel::Info);
+    let text = "a\u{1b}[31m\nb";
+    tracing::info!(%text, "line: {text}");
+    assert_eq!(take_matching(&log, "line: a").0[0].1, r"line: a\u{1b}[31m\nb text=a\u{1b}[31m\nb");
+}

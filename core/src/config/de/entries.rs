@@ -14,6 +14,7 @@ use serde::de::{DeserializeSeed, Deserializer, Error, MapAccess, Visitor};
 use serde::forward_to_deserialize_any;
 
 use super::{Asked, Kind, Mismatch, Node, Recorder, fields};
+use crate::base::escape::escape;
 use crate::config::raw_value::{RawMap, RawValue};
 
 pub(super) struct Entries<'de> {
@@ -136,7 +137,8 @@ fn warn_of_unused(key: &str, map: &RawMap, names: &[&'static str]) {
         let is_structure = matches!(value, RawValue::Map(map) if has_one_of(names, map));
         if !is_field && (is_structure || !has_field) {
             tracing::warn!(
-                "{key:?}: {name:?} is not a field there, and is ignored; if {key}.{name} is one key, save it again"
+                "{key:?}: {name:?} is not a field there, and is ignored; if {} is one key, save it again",
+                escape(format_args!("{key}.{name}"))
             );
         }
     }

@@ -5,6 +5,7 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use super::leaves::StoredState;
+use crate::base::escape::escape;
 use crate::base::sync::locked;
 use crate::base::time::SuspendAwareInstant;
 use crate::client::cache::{CachedRange, LazySnapshot, ResponseStamp};
@@ -115,7 +116,7 @@ fn log_new_warnings(prefix: &str, before: Option<&StoredState>, now: &StoredStat
         let before = before.and_then(|before| before.leaves.get(key));
         if before.is_none_or(|before| before.mod_revision != leaf.mod_revision) {
             for warning in &leaf.warnings {
-                tracing::warn!(key = %format_args!("{prefix}{}", String::from_utf8_lossy(key)), "{warning}");
+                tracing::warn!(key = %escape(format_args!("{prefix}{}", String::from_utf8_lossy(key))), "{warning}");
             }
         }
     }

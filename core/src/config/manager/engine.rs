@@ -19,6 +19,7 @@ use super::shared_state::{ActiveConfig, READ, SharedState};
 use super::sources_watch::Watch;
 use super::storage::MissingBase;
 use crate::base::error::{Error, ErrorKind, Result};
+use crate::base::escape::escape;
 use crate::base::time::Backoff;
 use crate::config::declared_names::TypeRule;
 use crate::config::document::Document;
@@ -195,7 +196,7 @@ impl<V: Clone + Send + Sync + 'static> Engine<V> {
         loop {
             match self.read_sources(true).await {
                 Err(error) if error.is_retryable() && retries => {
-                    tracing::warn!(%error, name = self.settings().name, "the configuration cannot be read yet; trying again");
+                    tracing::warn!(error = %escape(&error), name = self.settings().name, "the configuration cannot be read yet; trying again");
                     pause.pause().await;
                 }
                 Err(error) if error.is_retryable() => return Err(error.append_detail(STILL_WATCHED)),

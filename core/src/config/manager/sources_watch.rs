@@ -15,6 +15,7 @@ use super::shared_state::SharedState;
 use super::source_state::SourceState;
 use super::storage::MissingBase;
 use crate::base::error::{Error, ErrorKind, Result};
+use crate::base::escape::escape;
 use crate::config::raw_value::RawMap;
 use crate::config::source::SourceWatch;
 
@@ -139,7 +140,7 @@ impl<V: Clone + Send + Sync + 'static> Watch<V> {
             };
             if let Err(error) = outcome {
                 if error.kind() != ErrorKind::Closed {
-                    tracing::warn!(%error, name = self.shared.settings().name, "a source of the configuration cannot be read");
+                    tracing::warn!(error = %escape(&error), name = self.shared.settings().name, "a source of the configuration cannot be read");
                     return Err(error);
                 }
                 // The program has closed this source. Returning the error would end the watch, but the other sources
@@ -188,6 +189,6 @@ pub(super) fn report_end<V: Clone>(shared: &SharedState<V>, end: UnexpectedEnd) 
         }
     };
     let error = Error::new(kind, OP).with_key(&shared.settings().name).with_detail(why);
-    tracing::warn!(%error, "the configuration no longer follows its sources");
+    tracing::warn!(error = %escape(&error), "the configuration no longer follows its sources");
     shared.layers().watch_ended(error);
 }

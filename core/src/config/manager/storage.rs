@@ -10,6 +10,7 @@ use super::setup::RustType;
 use super::shared_state::{READ, SharedState};
 use super::source_state::SourceState;
 use crate::base::error::{Error, ErrorKind, Result};
+use crate::base::escape::escape;
 use crate::base::time::Deadline;
 use crate::config::document::Document;
 use crate::config::edit::without_defaults;
@@ -98,7 +99,7 @@ impl<V: Clone + Send + Sync + 'static> SharedState<V> {
             if source == 0 || !error.is_retryable() {
                 return Err(error);
             }
-            tracing::warn!(%error, name = self.settings().name, "an overlay cannot be reached: continuing with its last known values");
+            tracing::warn!(error = %escape(&error), name = self.settings().name, "an overlay cannot be reached: continuing with its last known values");
             return Ok(());
         }
     }
@@ -173,7 +174,7 @@ impl<V: Clone + Send + Sync + 'static> SharedState<V> {
             }
             Err(error) if error.kind() == ErrorKind::Conflict => self.stored_base().await,
             Err(error) => {
-                tracing::warn!(%error, name = self.settings().name, "the defaults could not be saved; they apply anyway");
+                tracing::warn!(error = %escape(&error), name = self.settings().name, "the defaults could not be saved; they apply anyway");
                 Ok(None)
             }
         }

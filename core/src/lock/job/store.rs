@@ -2,6 +2,7 @@
 
 use super::record::Record;
 use crate::base::error::{Error, ErrorKind, Result};
+use crate::base::escape::shell_option;
 use crate::base::keyspace::DEFAULT_PREFIX;
 use crate::base::time::Deadline;
 use crate::client::Client;
@@ -120,19 +121,11 @@ impl JobStore {
     pub(super) fn unusable_record_error(&self, op: &'static str, why: &str) -> Error {
         let prefix = match self.client.prefix() {
             DEFAULT_PREFIX => String::new(),
-            prefix => format!(" --prefix {}", shell_word(prefix)),
+            prefix => format!(" {}", shell_option("prefix", prefix)),
         };
-        let command = format!("gocore-etcd{prefix} jobs --reset {}", shell_word(&self.name));
+        let command = format!("gocore-etcd{prefix} jobs {}", shell_option("reset", &self.name));
         Error::new(ErrorKind::Malformed, op)
             .with_key(&self.key)
             .with_detail(format!("{why}; `{command}` resets the job"))
-    }
-}
-
-/// Quotes `word` for a shell, if it needs that.
-fn shell_word(word: &str) -> String {
-    match word.chars().all(|c| c.is_ascii_alphanumeric() || "/-_.:".contains(c)) {
-        true => word.to_owned(),
-        false => format!("'{}'", word.replace('\'', r"'\''")),
     }
 }

@@ -9,6 +9,7 @@ number is logged.
 from __future__ import annotations
 
 import logging
+import re
 from contextlib import suppress
 from typing import Final
 
@@ -17,11 +18,19 @@ from gocore_etcd._native import Log
 
 NAME: Final = "gocore_etcd"
 
+_CONTROL: Final = r"[\x00-\x1f\x7f-\x9f\u061c\u200e\u200f\u2028-\u202e\u2066-\u2069\ufeff]"
+"""The characters that the core escapes in its own records: they could forge a line, or control a terminal."""
+
 
 def emit(level: int, text: str, *args: object, name: str = NAME, with_traceback: bool = False) -> None:
-    """Log a message. Errors of the application's filters and handlers are suppressed: they would end the caller."""
+    """Log one line. Errors of the application's filters and handlers are suppressed: they would end the caller."""
     with suppress(Exception):
         logger = logging.getLogger(name)
+        if not logger.isEnabledFor(level):
+            return
+        line, escapes = re.subn(_CONTROL, lambda found: ascii(found[0])[1:-1], text % args if args else text)
+        if escapes:
+            text, args = "%s", (line,)
         if not logger.hasHandlers():
             # If logging is not configured, Python writes warnings to stderr without the logger's name.
             text = f"{NAME}: {text}"
