@@ -37,6 +37,7 @@ mod layers;
 mod merge;
 mod problems;
 mod reading;
+mod replaced_strings;
 mod reporting;
 mod setup;
 mod shared_state;

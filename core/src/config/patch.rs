@@ -11,6 +11,8 @@ use super::path::{Node, Path, Step, index, value_at};
 use super::raw_value::{Entries, RawMap, RawValue};
 use super::value::Value;
 use crate::base::error::{Error, ErrorKind, Result};
+use crate::base::escape::shell_word;
+use crate::base::secrets::is_secret_name;
 
 /// What a manager changes in its base.
 #[derive(Clone, Debug)]
@@ -115,6 +117,13 @@ impl RawMap {
         (keys, new)
     }
 
+    /// The keys that lead to the first value that is no map with entries.
+    pub(super) fn keys_of_first_value(&self) -> Vec<&str> {
+        std::iter::successors(self.entries.first_key_value(), |(_, value)| value.entries()?.first_key_value())
+            .map(|(key, _)| key.as_str())
+            .collect()
+    }
+
     fn entries_at(&self, keys: &[String]) -> Option<&Entries> {
         if keys.is_empty() { Some(&self.entries) } else { value_at(&self.entries, keys)?.entries() }
     }
@@ -166,7 +175,12 @@ impl RawMap {
             _ if first.is_index => return no_list(),
             Some(null @ RawValue::Scalar { value: Value::Null, .. }) => *null = RawValue::map(Entries::new()),
             Some(RawValue::Map(_)) | None => {}
-            Some(other) => return Err(format!("{existing} is {}, which would be lost: unset it first", other.kind())),
+            Some(other) => {
+                let why = format!("{existing} is {}, which would be lost: unset it first", other.kind());
+                let is_in_map = self.entries_at(&keys[..keys.len() - 1]).is_some();
+                let quoted = shell_word(&Path([&existing.0[..], &new.0].concat()).with_one_name_from(keys.len() - 1));
+                return Err(if is_in_map { format!("{why}, or write {quoted} for a name with a dot") } else { why });
+            }
         }
         let Some(RawMap { entries, .. }) = self.map_at_mut(&keys) else { return Ok(None) };
         if let Some((key, _)) =
@@ -199,7 +213,14 @@ pub(super) fn check_nothing_is_lost(path: &Path, old: &RawValue, new: &RawValue)
             }
         }
         (RawValue::Map(old), _) if !old.entries.is_empty() => {
-            Err(format!("{path} is a map, whose values would be lost: unset it first"))
+            let why = format!("{path} is a map, whose values would be lost: unset it first");
+            // The keys of a map of secrets may be secrets too.
+            if path.0.iter().any(|step| is_secret_name(&step.name)) || path.0.last().is_none_or(|last| last.is_index) {
+                return Err(why);
+            }
+            let first = Path([path.0.clone(), Path::of(old.keys_of_first_value()).0].concat());
+            let quoted = shell_word(&first.with_one_name_from(path.0.len() - 1));
+            Err(format!("{why}; names with a dot can then be set beside it, as in {quoted}"))
         }
         (RawValue::List(items), _) if !items.is_empty() && new.items().is_none() => {
             Err(format!("{path} is a list, whose items would be lost: give a list, or unset it first"))

@@ -49,6 +49,13 @@ impl Path {
         self.0.iter().map(|step| step.name.as_str()).collect::<Vec<_>>().join(".")
     }
 
+    /// The path as it is written if the steps from `at` on are one name: `levels."sqlalchemy.pool"`.
+    pub(crate) fn with_one_name_from(&self, at: usize) -> String {
+        let (above, name) = self.0.split_at(at);
+        let dot = if above.is_empty() { "" } else { "." };
+        format!("{}{dot}{}", Self(above.to_vec()), serde_json::Value::from(Self(name.to_vec()).flat()))
+    }
+
     /// Whether this leads to the value at `outer` or into it, without regard to case, `_` and `-`.
     pub(crate) fn starts_with(&self, outer: &Self) -> bool {
         let (own, outer) = (self.flat(), outer.flat());

@@ -1,5 +1,7 @@
 //! A configuration from a file, with an overlay in etcd: a second source whose values override those of the file.
 
+mod dotted_names;
+
 use std::time::Duration;
 
 use gocore_etcd_core::config::{FileSource, Manager};

@@ -14,8 +14,9 @@ use super::merge::with_key_spelling_of;
 use super::reading::Reading;
 use super::shared_state::{ActiveConfig, READ, SharedState, WRITE};
 use super::source_state::SourceState;
-use super::{environment, flags, similar_names};
+use super::{environment, flags, replaced_strings, similar_names};
 use crate::base::error::{Error, ErrorKind, Result};
+use crate::base::escape::escape;
 use crate::base::time::Backoff;
 use crate::config::document::Document;
 use crate::config::lookup::value_at;
@@ -169,7 +170,7 @@ impl<V: Clone + Send + Sync + 'static> Candidate<V> {
         }
         shared.report();
         if let Some((error, age)) = fallback_cause {
-            tracing::warn!(%error, ?age, "starting with the last accepted configuration");
+            tracing::warn!(error = %escape(&error), ?age, "starting with the last accepted configuration");
             if shared.active().generation == generation {
                 shared.layers().on_fallback(error, age);
             }
@@ -224,7 +225,7 @@ impl<V: Clone + Send + Sync + 'static> Candidate<V> {
     /// [`Engine::last_error`]: super::engine::Engine::last_error
     pub fn refuse(self, why: impl Into<Box<dyn StdError + Send + Sync>>) -> Error {
         if let Some((error, _)) = self.fallback_cause {
-            tracing::warn!(why = %why.into(), "the last accepted configuration is refused too");
+            tracing::warn!(why = %escape(why.into()), "the last accepted configuration is refused too");
             return error;
         }
         let (op, kind) = match self.write_op() {
@@ -249,12 +250,16 @@ impl<V: Clone + Send + Sync + 'static> Candidate<V> {
             }
         }
         let error = Error::new(kind, op).with_key(&self.shared.settings().name).with_detail(detail).with_source(why);
-        tracing::warn!(%error, "the active configuration stays");
+        tracing::warn!(error = %escape(&error), "the active configuration stays");
+        let (settings, merged) = (self.shared.settings(), self.document.raw());
+        if self.shared.layers().refusal_of(&merged).is_none() {
+            log_warnings(&settings.name, &replaced_strings::warnings(&merged, &settings.names));
+        }
         let mut layers = self.shared.layers();
         if layers.reset_count() == self.generation.reset_count && self.patch.is_none() {
             *self.shared.refused_base() = Some(self.base);
             layers.on_refusal(error.clone());
-            layers.record_refused(self.generation, self.document.raw(), reason);
+            layers.record_refused(self.generation, merged, reason);
         }
         drop(layers);
         self.shared.report();
@@ -270,6 +275,7 @@ fn warn_of_mistakes<V: Clone>(shared: &SharedState<V>, accepted: &ActiveConfig<V
     let base = accepted.base.clone().unwrap_or_default();
     let stack = || shared.layers().stack(settings.defaults.raw(), &base, &settings.overrides.raw());
     warnings.extend(similar_names::warnings(&accepted.merged, stack));
+    warnings.extend(replaced_strings::warnings(&accepted.merged, &settings.names));
     if !settings.overrides.nested().is_empty() {
         let (fields, effect) = match settings.is_typed {
             true => {
@@ -284,5 +290,9 @@ fn warn_of_mistakes<V: Clone>(shared: &SharedState<V>, accepted: &ActiveConfig<V
         warnings.extend(unknown.iter().map(|path| format!("the override \"{path}\" {effect}")));
     }
     let warnings = shared.layers().replace_warnings(warnings);
-    warnings.iter().for_each(|warning| tracing::warn!(name = settings.name, "{warning}"));
+    log_warnings(&settings.name, &warnings);
+}
+
+fn log_warnings(name: &str, warnings: &[String]) {
+    warnings.iter().for_each(|warning| tracing::warn!(name, "{}", escape(warning)));
 }

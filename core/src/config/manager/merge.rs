@@ -1,9 +1,14 @@
 //! Merges documents. Each leaf has the value of the highest layer that contains it.
 
+mod dotted;
+
+use std::cell::OnceCell;
 use std::collections::BTreeMap;
 
+use self::dotted::Index;
 use crate::config::declared_names::Names;
 use crate::config::letter_case::{lower, normalize_name};
+use crate::config::path::Node;
 use crate::config::raw_value::{RawMap, RawValue};
 use crate::config::value::Value;
 
@@ -37,6 +42,10 @@ pub(super) fn merge_into(lower: &mut RawMap, upper: RawMap) {
             (Some(RawValue::Map(lower)), RawValue::Scalar { value: Value::Null, text }) => {
                 lower.is_overridden_by_null |= text.as_deref() != Some("");
             }
+            (Some(lower), RawValue::Map(upper)) => {
+                let replaces_string = lower.as_str().is_some_and(|text| !text.is_empty());
+                *lower = RawValue::Map(RawMap { replaces_string, ..upper });
+            }
             (_, value) => drop(lower.entries.insert(key, value)),
         }
     }
@@ -55,7 +64,8 @@ pub(super) fn with_key_spelling_of(document: &RawMap, known: &RawMap, names: &Na
     let tag = tag.map(|entries| RawMap { entries, ..RawMap::default() });
     let known = tag.as_ref().unwrap_or(known);
     let names = if document.is_from_variables { &names.for_variables() } else { names };
-    let mut level = Level { document, known, names, in_lower_case: BTreeMap::new(), spellings: BTreeMap::new() };
+    let (in_lower_case, spellings, index) = Default::default();
+    let mut level = Level { document, known, names, in_lower_case, spellings, index };
     for key in known.entries.keys() {
         level.in_lower_case.entry(lower(key)).or_insert(key);
         level.spellings.entry(normalize_name(key)).or_default().push(key);
@@ -91,11 +101,13 @@ struct Level<'a> {
     in_lower_case: BTreeMap<String, &'a str>,
     /// The same by their normalized name, without case, `_` and `-`.
     spellings: BTreeMap<String, Vec<&'a str>>,
+    /// Only needed beside known keys with dots.
+    index: OnceCell<Index<'a>>,
 }
 
 impl<'a> Level<'a> {
-    fn known_spelling(&self, key: &'a str) -> Option<&'a str> {
-        if self.known.entries.contains_key(key) {
+    fn known_spelling(&self, key: &str) -> Option<&'a str> {
+        if let Some((key, _)) = self.known.entries.get_key_value(key) {
             return Some(key);
         }
         let similar = || match self.spellings.get(&normalize_name(key))?.as_slice() {
@@ -110,36 +122,54 @@ impl<'a> Level<'a> {
         known.take(MAX_SPELLINGS).find(|known| self.names.is_start_of(key, known))
     }
 
+    /// Adds an entry of the document to `out`. Each of its values goes to the known value with the same full path.
     fn add(&self, key: &str, value: &RawValue, out: &mut RawMap) {
-        let mut put = |key: &str, value| {
-            let entries = [(key.to_owned(), value)].into();
-            merge_into(out, RawMap { entries, is_from_dotted_key: true, ..RawMap::default() });
-        };
-        let respell_below = |name: &str, document: &RawMap| match self.known.entries.get(name) {
-            Some(RawValue::Map(known)) => {
-                Some(RawValue::Map(with_key_spelling_of(document, known, &self.names.below(&[name]))))
-            }
-            _ => None,
-        };
-        if let Some(name) = self.known_spelling(key) {
-            let respelled = if let RawValue::Map(map) = value { respell_below(name, map) } else { None };
-            return put(name, respelled.unwrap_or_else(|| value.clone()));
+        let first = key.split('.').next().unwrap_or(key);
+        let is_map = |name: &&str| matches!(self.known.entries.get(*name), Some(RawValue::Map(_)));
+        let preferred = self.known_spelling(key).or_else(|| self.known_spelling(first).filter(is_map));
+        if dotted_under(&self.spellings, normalize_name(first)).next().is_none() {
+            return self.add_to(preferred, key, value, out);
         }
-        if let Some((first, rest)) = key.split_once('.')
-            && let Some(name) = self.known_spelling(first)
-            && let Some(respelled) =
-                respell_below(name, &RawMap { entries: [(rest.to_owned(), value.clone())].into(), ..RawMap::default() })
-        {
-            return put(name, respelled);
+        let index = self.index.get_or_init(|| Index::of(&self.known.entries));
+        for (name, part) in index.divide(key, value, preferred, self.names) {
+            self.add_to(name, key, &part, out);
         }
-        match value {
-            RawValue::Map(map) if !map.entries.is_empty() && self.has_dotted_keys_under(key) => {
-                for (rest, value) in &map.entries {
-                    self.add(&format!("{key}.{rest}"), value, out);
+    }
+
+    /// `name` is the known key that the values belong to. It may have fewer or more dots than `key`.
+    fn add_to(&self, name: Option<&str>, key: &str, value: &RawValue, out: &mut RawMap) {
+        let parts = |key: &str| key.split('.').count();
+        let (key, value) = match (name, value) {
+            (Some(name), _) if parts(name) <= parts(key) => {
+                let rest = key.splitn(parts(name) + 1, '.').nth(parts(name));
+                let nested = rest.map(|rest| RawValue::map([(rest.to_owned(), value.clone())].into()));
+                match (nested.as_ref().unwrap_or(value), self.known.entries.get(name)) {
+                    (RawValue::Map(map), Some(RawValue::Map(known))) => {
+                        (name, RawValue::Map(with_key_spelling_of(map, known, &self.names.below(&[name]))))
+                    }
+                    (value, _) if self.is_left_over(key, value) => return,
+                    (value, _) => (name, value.clone()),
                 }
             }
-            _ => put(key, value.clone()),
+            (_, RawValue::Map(map))
+                if !map.entries.is_empty() && (name.is_some() || self.has_dotted_keys_under(key)) =>
+            {
+                return map.entries.iter().for_each(|(rest, value)| self.add(&format!("{key}.{rest}"), value, out));
+            }
+            _ => (key, value.clone()),
+        };
+        let entries = [(key.to_owned(), value)].into();
+        merge_into(out, RawMap { entries, is_from_dotted_key: true, ..RawMap::default() });
+    }
+
+    /// Whether this is what `unset` leaves of a name with a dot: a map without values, beside longer names.
+    fn is_left_over(&self, key: &str, value: &RawValue) -> bool {
+        fn has_no_values(value: &RawValue) -> bool {
+            value.entries().is_some_and(|entries| entries.values().all(has_no_values))
         }
+        has_no_values(value)
+            && (self.has_dotted_keys_under(key)
+                || dotted_under(&self.document.entries, key.to_owned()).next().is_some())
     }
 
     /// Whether `known` has keys that start with `key` and a dot, such as `example.com`. etcd returns these as nested

@@ -11,7 +11,7 @@ use crate::config::letter_case::{Matching, normalize_name};
 use crate::config::path::{Node, Path, value_at};
 use crate::config::raw_value::{Entries, RawMap};
 
-const MAX_WARNINGS: usize = 100;
+pub(super) const MAX_WARNINGS: usize = 100;
 
 /// The warnings about `merged`, whose layers `stack` returns. A layer that has both names means two entries.
 pub(super) fn warnings(merged: &RawMap, stack: impl FnOnce() -> Stack) -> Vec<String> {
@@ -57,7 +57,7 @@ fn for_each_pair<'a>(entries: &'a Entries, keys: &mut Vec<&'a str>, found: &mut 
 }
 
 /// The keys of a map of secrets may be secrets too.
-fn without_secrets(keys: &[&str]) -> Path {
+pub(super) fn without_secrets(keys: &[&str]) -> Path {
     let last_shown = keys.iter().position(|key| is_secret_name(key)).unwrap_or(keys.len());
     Path::of(keys.iter().enumerate().map(|(at, key)| match at > last_shown || contains_password(key) {
         true => "***".to_owned(),

@@ -61,6 +61,31 @@ fn keys_with_dots_are_split_or_joined_to_match_the_lower_layers() {
 }
 
 #[test]
+fn a_value_reaches_the_lower_one_with_its_path_beside_a_shorter_name() {
+    for (lower, upper, expected) in [
+        ("{a: x, a.b: x}", "{A: {B: 1}}", "{a: x, a.b: 1}"),
+        ("{a: {c: x}, a.b: x}", "{a: {b: 1, c: 2, d: 3}}", "{a: {c: 2, d: 3}, a.b: 1}"),
+        ("{a: {c: x}, a.b: {c: x}}", "{a: {b: {d: 1}}}", "{a: {c: x}, a.b: {c: x, d: 1}}"),
+        ("{a.b: {c: x}}", "{a.b.c: 1}", "{a.b: {c: 1}}"),
+        ("{a: {b.c: x}, a.b: x}", "{a.b: {c: 1}}", "{a: {b.c: 1}, a.b: x}"),
+        ("{a: x, a.b: x}", "{a.b.c: 1}", "{a: x, a.b: x, a.b.c: 1}"),
+        ("{a: x, a.b: x}", "{a: {b: 1, c: 2}}", "{a: {c: 2}, a.b: 1}"),
+        // Two values have the path.
+        ("{a: {b: x}, a.b: x}", "{a: {b: 1}}", "{a: {b: 1}, a.b: x}"),
+        ("{a: {b: x}, a.b: x}", "{a.b: 1}", "{a: {b: x}, a.b: 1}"),
+        // What `unset` leaves.
+        ("{a: x, a.b: x}", "{a: {}}", "{a: x, a.b: x}"),
+        ("{a: x}", "{a: {b: {}}, a.b.c: 1}", "{a: x, a.b.c: 1}"),
+        ("{a: x}", "{a: {}}", "{a: {}}"),
+    ] {
+        assert_merged(&[lower, upper], expected);
+    }
+    let layers = [&raw("{my_db: x, my_db.max_conns: x}"), &raw("{mydb: {maxconns: 1}}")];
+    let merged = super::merge(layers, &Names::new(Map::new(), None));
+    assert_eq!(merged.to_plain_map(), map("{my_db: x, my_db.max_conns: 1}"));
+}
+
+#[test]
 fn another_variant_does_not_have_the_values_of_the_default_one() {
     let mut defaults = raw("{store: {kind: disk, path: /data, size: 1}}");
     defaults.mark_as_variant(&["store".to_owned()], Variant::new("kind".to_owned(), vec!["disk".to_owned()]));

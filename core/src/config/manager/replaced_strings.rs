@@ -1,0 +1,50 @@
+//! Finds strings that a map of a higher layer has replaced. The map is probably a name with a dot that was set without
+//! quotes, such as `sqlalchemy.pool` beside `sqlalchemy`. No I/O.
+
+use super::similar_names::{MAX_WARNINGS, without_secrets};
+use crate::base::escape::shell_word;
+use crate::config::declared_names::Names;
+use crate::config::letter_case::{Matching, NameRule};
+use crate::config::path::Path;
+use crate::config::raw_value::{RawMap, RawValue};
+
+/// The warnings about `merged`.
+pub(super) fn warnings(merged: &RawMap, names: &Names) -> Vec<String> {
+    let mut warnings = Vec::new();
+    add_warnings(merged, names, &mut Vec::new(), &mut warnings);
+    warnings
+}
+
+fn add_warnings<'a>(map: &'a RawMap, names: &Names, keys: &mut Vec<&'a str>, warnings: &mut Vec<String>) {
+    // A type may take a string or a structure there, as an enum does.
+    let is_declared = |name: &String| names.below(keys).matching(&[], name) == Matching::Loose;
+    if map.replaces_string && warnings.len() < MAX_WARNINGS && !map.entries.keys().any(is_declared) {
+        warnings.push(warning(keys, map));
+    }
+    for (key, value) in &map.entries {
+        if let RawValue::Map(below) = value {
+            keys.push(key);
+            add_warnings(below, names, keys, warnings);
+            keys.pop();
+        }
+    }
+}
+
+fn warning(keys: &[&str], map: &RawMap) -> String {
+    let value_keys = [keys, &map.keys_of_first_value()].concat();
+    let value = Path::of(value_keys.iter().copied());
+    let replaced = format!("a map of a higher layer replaces the string at {:?}", without_secrets(keys));
+    if without_secrets(&value_keys) != value {
+        return format!("{replaced}; if a name with a dot was meant, unset the map, and write the name in quotes");
+    }
+    // While the nested value is stored, a path with quotes finds that one too.
+    let unset = format!("`config unset` the path {}", shell_word(&value.to_string()));
+    match map.entries.is_empty() {
+        true => format!("{replaced}; it is empty, so {unset}"),
+        false => format!(
+            "{replaced}; if a name with a dot was meant, {unset}, and then `config set` {} (in a file, write the name as \
+             one key)",
+            shell_word(&value.with_one_name_from(keys.len() - 1))
+        ),
+    }
+}
