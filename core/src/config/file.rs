@@ -61,7 +61,8 @@ const WRITE_GRACE_PERIOD: Duration = Duration::from_millis(50);
 /// error once, and continues when the shortage has ended.
 ///
 /// The file may contain JSON, and may start with `%YAML 1.2`, which changes no value. A tag that YAML does not define,
-/// such as `!secret db`, is ignored, and so is a second document after `---`; a warning names the line. If a value is
+/// such as `!secret db`, is ignored, and so is a second document after `---`; a warning names the line. So does one
+/// for a no-break or wide space in the indentation or after a colon, which YAML reads as a letter. If a value is
 /// removed, the comments on its lines go too, and comments do not move with the items of a list. A single file that is
 /// mounted into a container cannot be replaced: mount its directory.
 #[derive(Clone, Debug)]
@@ -82,6 +83,9 @@ impl FileSource {
     /// Creates a source for the file `{path}/{name}.yaml`. An empty path means the current directory, an empty name
     /// `config`. Reads nothing yet. The file stays the same if the current directory changes later.
     ///
+    /// `path` is always a directory. If it ends like a file, as `app.yaml` does, and no such directory exists, a warning
+    /// is logged.
+    ///
     /// # Errors
     /// InvalidArgument if the name contains `/` or NUL.
     pub fn new(path: impl AsRef<Path>, name: &str) -> Result<Self> {
@@ -92,6 +96,9 @@ impl FileSource {
         }
         let file = path.as_ref().join(format!("{name}.yaml"));
         let shown = file.display().to_string();
+        if let Some(advice) = passed_over::advice_for_directory(path.as_ref()) {
+            tracing::warn!(file = shown, "{advice}");
+        }
         // Otherwise it would be another file after the program has changed its directory.
         let file = std::path::absolute(&file).unwrap_or(file);
         Ok(Self(Arc::new(FileState {

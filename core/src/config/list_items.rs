@@ -191,3 +191,20 @@ pub(super) fn scalars(item: &Value) -> BTreeMap<String, String> {
     let scalars = nodes(item).into_iter().filter(|(path, value)| is_scalar(path, value));
     scalars.map(|(path, value)| (path, json::write_value(value))).collect()
 }
+
+/// The old and new positions of the most items that keep their order: the longest increasing subsequence.
+pub fn in_order(origins: &[Option<usize>]) -> Vec<(usize, usize)> {
+    // The last pair of the best sequence of each length, and the pair before each new position.
+    let (mut ends, mut previous) = (Vec::<(usize, usize)>::new(), vec![None; origins.len()]);
+    for (at, to) in origins.iter().zip(0..).filter_map(|(at, to)| Some(((*at)?, to))) {
+        let length = ends.partition_point(|(end, _)| *end < at);
+        previous[to] = ends[..length].last().copied();
+        match ends.get_mut(length) {
+            Some(end) => *end = (at, to),
+            None => ends.push((at, to)),
+        }
+    }
+    let mut pairs: Vec<_> = std::iter::successors(ends.pop(), |(_, to)| previous[*to]).collect();
+    pairs.reverse();
+    pairs
+}

@@ -11,17 +11,19 @@ mod layout;
 mod read;
 mod resolve;
 mod separators;
+mod spaces;
 mod text;
 mod warnings;
 mod write;
 
 #[cfg(test)]
 pub(crate) use decode::parse;
-pub(crate) use decode::{ParsedYaml, UnexpandedYaml, read};
+pub(crate) use decode::{ParsedYaml, UnexpandedYaml, read, read_file};
 pub(crate) use edit::edit_document;
 pub(crate) use expansion::Expansion;
 pub(crate) use layout::write_document;
 pub(crate) use read::MAX_BYTES;
+pub(crate) use spaces::in_line as unusual_space_in_line;
 pub(crate) use write::write_inline;
 
 use std::fmt;

@@ -53,3 +53,19 @@ async fn a_path_beside_a_source_is_named_once() {
     }
     assert_eq!((log.lines(&["WARN"]).len(), log.lines(&["settings/app.yaml", "overlays"]).len()), (1, 1));
 }
+
+#[tokio::test]
+async fn a_path_that_looks_like_a_file_is_named_once_unless_it_is_a_directory() {
+    let (directory, log) = (tempfile::tempdir().expect("a directory"), Log::capture("warn"));
+    for _ in 0..2 {
+        let manager = manager("shop").path(directory.path().join("app.yaml")).environment(false);
+        manager.read().await.expect("read");
+        manager.read().await.expect("read");
+    }
+    assert!(directory.path().join("app.yaml/shop.yaml").is_file());
+    let advice = format!("give the path `{}` and the name `app`", directory.path().display());
+    assert_eq!((log.lines(&["WARN"]).len(), log.lines(&["as a directory", &advice]).len()), (1, 1), "{}", log.text());
+    FileSource::new(directory.path().join("conf.d"), "").expect("a source");
+    FileSource::new(directory.path().join("other.json"), "").expect("a source");
+    assert_eq!(log.lines(&["WARN"]).len(), 2, "{}", log.text());
+}

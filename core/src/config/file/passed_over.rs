@@ -6,10 +6,25 @@ use std::path::Path;
 
 const EXTENSIONS: [&str; 6] = ["yaml", "yml", "json", "YAML", "YML", "JSON"];
 
+fn has_file_extension(path: &Path) -> bool {
+    path.extension().is_some_and(|extension| EXTENSIONS.iter().any(|known| extension == *known))
+}
+
+/// Says what to write instead, if the path of a source looks like the name of a file and is no directory.
+pub(super) fn advice_for_directory(path: &Path) -> Option<String> {
+    let name = path.file_stem().filter(|_| has_file_extension(path) && !path.is_dir())?.to_string_lossy();
+    let parent = path.parent().filter(|parent| !parent.as_os_str().is_empty()).unwrap_or(Path::new("."));
+    Some(format!(
+        "the path {} is taken as a directory: for the file {name}.yaml, give the path `{}` and the name `{name}`",
+        path.display(),
+        parent.display()
+    ))
+}
+
 /// Says which file is not read in place of `ours`, and what to do about it.
 pub(super) fn advice(ours: &Path) -> Option<String> {
     let named = ours.with_extension("");
-    if named.extension().is_some_and(|extension| EXTENSIONS.iter().any(|known| extension == *known)) {
+    if has_file_extension(&named) {
         let (named, name) = (named.display(), named.file_stem()?.to_string_lossy());
         return Some(format!(
             "{named} is not read, because .yaml is added to the name: the name `{name}` reads {name}.yaml"

@@ -150,7 +150,7 @@ fn unreadable_at((line, column): (usize, usize)) -> YamlError {
 impl FileText {
     /// Parses the text as Go's yaml.v2 does. Fails if a value contains an unreadable byte.
     pub(super) fn parse(&self) -> Result<ParsedYaml, YamlError> {
-        let parsed = yaml::read(&self.text).map_err(|error| self.improve_whitespace_error(error))?;
+        let parsed = yaml::read_file(&self.text).map_err(|error| self.improve_whitespace_error(error))?;
         match self.unreadable.is_empty() {
             true => Ok(parsed),
             false => self.first_unreadable(&parsed.value.value()).map_or(Ok(parsed), |place| Err(unreadable_at(place))),
@@ -185,14 +185,13 @@ impl FileText {
         self.unreadable.get(u32::from(placeholder).checked_sub(FIRST_PLACEHOLDER)? as usize)
     }
 
-    /// Improves an error that is caused by a tab or a no-break space. The parser reports a position before or after it.
+    /// Improves an error that is caused by a tab or an unusual space. The parser reports a position before or after it.
     fn improve_whitespace_error(&self, error: YamlError) -> YamlError {
         let tab = |line: &str| {
             let content = line.trim_start();
             let has_tab = line[..line.len() - content.len()].contains('\t');
             (has_tab && !content.is_empty() && !content.starts_with('#')).then_some(0)
         };
-        let no_break_space = |line: &str| line.find(":\u{a0}").map(|colon| line[..colon].chars().count() + 1);
         let lines = || (1..).zip(self.text.lines()).skip(error.line.saturating_sub(2));
         let found =
             |what: &str, (line, column): (usize, usize)| YamlError { line, column: column + 1, what: what.to_owned() };
@@ -201,10 +200,7 @@ impl FileText {
         {
             return found("a tab: YAML is indented with spaces", place);
         }
-        match lines().take(2).find_map(|(at, line)| Some((at, no_break_space(line)?))) {
-            Some(place) => found("a no-break space after ':': write an ordinary space", place),
-            None => error,
-        }
+        lines().take(2).find_map(|(at, line)| yaml::unusual_space_in_line(at, line)).unwrap_or(error)
     }
 
     /// The position of the first unreadable byte that is in a value and not in a comment.

@@ -36,6 +36,13 @@ pub(crate) fn read(text: &str) -> Result<ParsedYaml, YamlError> {
     UnexpandedYaml::read(text)?.expand()
 }
 
+/// As [`read`], for a text that a person may have pasted: it also warns of unusual spaces.
+pub(crate) fn read_file(text: &str) -> Result<ParsedYaml, YamlError> {
+    let UnexpandedYaml(mut tree) = UnexpandedYaml::read(text)?;
+    tree.warnings.append(&mut tree.unusual_spaces);
+    UnexpandedYaml(tree).expand()
+}
+
 /// A text whose aliases are not resolved yet.
 pub(crate) struct UnexpandedYaml<'a>(Tree<'a>);
 

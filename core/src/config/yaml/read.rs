@@ -6,7 +6,7 @@ use std::collections::HashMap;
 use granit_parser::{Event, Marker, Parser, ScalarStyle, ScanError, Span, StructureStyle, Tag};
 
 use super::separators::Separators;
-use super::{YamlError, dialect, resolve, warnings};
+use super::{YamlError, dialect, resolve, spaces, warnings};
 use crate::config::flatten::MAX_DEPTH;
 use crate::config::json;
 use crate::config::value::Value;
@@ -15,7 +15,7 @@ use crate::config::value::Value;
 pub(crate) const MAX_BYTES: usize = 16 << 20;
 /// The maximum number of nodes in a text. They use about 100 MB of memory.
 pub(super) const MAX_NODES: usize = 1_000_000;
-/// How many unknown tags and misplaced comments are reported.
+/// How many unknown tags and misplaced comments, and how many unusual spaces, are reported.
 const MAX_WARNINGS: usize = 10;
 
 /// The nodes of one document. They refer to each other by index.
@@ -31,6 +31,8 @@ pub(super) struct Tree<'a> {
     /// The positions of the anchors (`&name`), by the node that they belong to.
     pub(super) anchors: HashMap<usize, usize>,
     pub(super) warnings: Vec<YamlError>,
+    /// No-break and wide spaces that were probably meant as ordinary ones.
+    pub(super) unusual_spaces: Vec<YamlError>,
 }
 
 pub(super) struct Node {
@@ -117,6 +119,7 @@ impl<'a> Tree<'a> {
             anchors: HashMap::new(),
             anchor_positions: HashMap::new(),
             warnings: Vec::new(),
+            unusual_spaces: Vec::new(),
             max_nodes,
         };
         let mut events = Parser::new_from_str_with_options(&text, options);
@@ -128,8 +131,8 @@ impl<'a> Tree<'a> {
         }
         reader.separators.finish().map_err(|what| text_start.error(what))?;
         reader.warnings.extend(warnings::further_documents(events, &text));
-        let Reader { separators, nodes, anchor_positions: anchors, warnings, .. } = reader;
-        Ok(Self { text, commented_json, separators, nodes, anchors, warnings })
+        let Reader { separators, nodes, anchor_positions: anchors, warnings, unusual_spaces, .. } = reader;
+        Ok(Self { text, commented_json, separators, nodes, anchors, warnings, unusual_spaces })
     }
 }
 
@@ -168,6 +171,7 @@ struct Reader<'a> {
     /// The position of each anchor in the text, by the index of its node.
     anchor_positions: HashMap<usize, usize>,
     warnings: Vec<YamlError>,
+    unusual_spaces: Vec<YamlError>,
     max_nodes: usize,
 }
 
@@ -194,6 +198,10 @@ impl Reader<'_> {
                 let is_in_brackets = matches!(self.open.last(), Some((_, StructureStyle::Flow)));
                 if is_in_brackets && style == ScalarStyle::Plain && self.warnings.len() < MAX_WARNINGS {
                     self.warnings.extend(warnings::comment_in_string(&text, span));
+                }
+                if style == ScalarStyle::Plain && self.unusual_spaces.len() < MAX_WARNINGS {
+                    let written = span.slice(self.text).unwrap_or_default();
+                    self.unusual_spaces.extend(spaces::in_string(written, line, column, self.follows_key_in(line)));
                 }
                 let as_key = anchor == 0 && self.is_key_next();
                 let kind = self.scalar((&text, style), tag.as_deref(), span, as_key);
@@ -284,6 +292,13 @@ impl Reader<'_> {
     fn is_key_next(&self) -> bool {
         let parent = self.open.last().and_then(|(parent, _)| self.nodes.get(*parent));
         matches!(parent, Some(Node { kind: Kind::Map(children), .. }) if children.len() % 2 == 0)
+    }
+
+    /// Whether the next node is the value of a key in this line.
+    fn follows_key_in(&self, line: usize) -> bool {
+        let parent = self.open.last().and_then(|(parent, _)| self.nodes.get(*parent));
+        matches!(parent, Some(Node { kind: Kind::Map(children), .. }) if children.len() % 2 == 1)
+            && self.nodes.last().is_some_and(|key| key.line == line)
     }
 
     fn begin(&mut self, node: Node, style: StructureStyle, anchor: usize) -> Result<(), YamlError> {

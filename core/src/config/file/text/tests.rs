@@ -104,3 +104,31 @@ fn a_letter_that_the_code_page_may_lack_is_not_written_into_it() {
     assert_eq!(edit(file, &change("Łódź")), None);
     assert_eq!(edit(file, &change("5 mü")), None);
 }
+
+#[test]
+fn an_unusual_space_that_indents_or_follows_a_colon_is_named_with_its_position() {
+    for (text, expected) in [
+        ("db:\n  host: a\n_ pool: 50\n", "line 3, column 1: * in the indentation"),
+        ("db:\n  _pool: 50\n", "line 2, column 3: * in the indentation"),
+        ("db:\n_ host: a\n  pool: 50\n", "line 2, column 1: * in the indentation"),
+        ("db:\n  host: a\n   _\n", "line 3, column 4: * in the indentation"),
+        ("{\n_\"a\": 1}", "line 2, column 1: * in the indentation"),
+        ("db:\n  pool:_50\n", "line 2, column 8: * after ':'"),
+        ("db:\n  pool: _50\n", "line 2, column 9: * after ':'"),
+        ("a: 1\npool:_50\nb: 1\n", "line 2, column 6: * after ':'"),
+        ("hosts:\n  -_a\n", "line 2, column 4: * after '-'"),
+    ] {
+        for (space, name) in [("\u{a0}", "a no-break space"), ("\u{3000}", "a wide space")] {
+            let parsed = decode(text.replace('_', space).as_bytes()).unwrap().parse();
+            let said = parsed.map_or_else(|error| vec![error], |parsed| parsed.warnings);
+            let expected = expected.replace('*', name) + ": write an ordinary space";
+            assert!(matches!(&said[..], [one] if one.to_string().starts_with(&expected)), "{text:?}: {said:?}");
+        }
+    }
+}
+
+#[test]
+fn an_unusual_space_in_text_gets_no_warning() {
+    let text = "a: Prix_:_10_€\nb: '_x'\nc: |\n  _x:_y\n#_ d:_1\ne: [5_km]\n".replace('_', "\u{a0}");
+    assert_eq!(decode(text.as_bytes()).unwrap().parse().unwrap().warnings, []);
+}

@@ -1,6 +1,6 @@
 //! Matches the items of an old list with those of the new one, so that comments stay with their items.
 
-use crate::config::list_items::guess_origins;
+use crate::config::list_items::{guess_origins, in_order};
 use crate::config::value::Value;
 
 /// What happens to the items of a list, in their order.
@@ -23,21 +23,4 @@ pub(super) fn steps(old: &[Value], new: &[Value]) -> Vec<Step> {
         (at, to) = (old_end + 1, new_end + 1);
     }
     steps
-}
-
-/// The old and new positions of the most items that keep their order: the longest increasing subsequence.
-fn in_order(origins: &[Option<usize>]) -> Vec<(usize, usize)> {
-    // The last pair of the best sequence of each length, and the pair before each new position.
-    let (mut ends, mut previous) = (Vec::<(usize, usize)>::new(), vec![None; origins.len()]);
-    for (at, to) in origins.iter().zip(0..).filter_map(|(at, to)| Some(((*at)?, to))) {
-        let length = ends.partition_point(|(end, _)| *end < at);
-        previous[to] = ends[..length].last().copied();
-        match ends.get_mut(length) {
-            Some(end) => *end = (at, to),
-            None => ends.push((at, to)),
-        }
-    }
-    let mut pairs: Vec<_> = std::iter::successors(ends.pop(), |(_, to)| previous[*to]).collect();
-    pairs.reverse();
-    pairs
 }

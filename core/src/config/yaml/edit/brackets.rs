@@ -4,6 +4,7 @@
 
 use super::editor::{Editor, EntryEdit};
 use super::slots::Slot;
+use crate::base::escape::escape_json;
 use crate::config::raw_value::RawValue;
 use crate::config::yaml::read::{Node, skip_whitespace};
 use crate::config::yaml::write::{write_inline, write_key};
@@ -132,6 +133,8 @@ fn json(value: &RawValue) -> String {
     }
 }
 
+/// YAML does not accept all characters that JSON leaves unescaped.
 fn json_string(text: &str) -> String {
-    serde_json::to_string(text).unwrap_or_default()
+    let json = escape_json(&serde_json::to_string(text).unwrap_or_default());
+    json.replace('\u{fffe}', "\\ufffe").replace('\u{ffff}', "\\uffff")
 }

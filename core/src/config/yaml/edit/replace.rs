@@ -51,8 +51,10 @@ impl Editor<'_> {
 
     fn format_in_brackets(&self, slot: &Slot<'_>, new: &RawValue) -> String {
         match new.as_str() {
-            Some(text) => self.layout.format_string(text, &self.text[slot.content_start..slot.end], true),
-            None => self.format_inline(new),
+            Some(text) if !self.is_json => {
+                self.layout.format_string(text, &self.text[slot.content_start..slot.end], true)
+            }
+            _ => self.format_inline(new),
         }
     }
 

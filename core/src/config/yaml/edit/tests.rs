@@ -126,6 +126,8 @@ fn json_stays_json() {
     let expected = "{\n\t\"a\": \"😀\",\n\t\"b\": {\"c\": [1, {\"d\": \"e\"}]},\n\t\"g\": true\n}\n";
     assert_edit(text, "{a: 😀, b: {c: [1, {d: e}]}, g: true}", expected);
     assert_edit(text, "{a: x}", "{\n\t\"a\": \"x\"\n}\n");
+    let (old, new) = (r#"{"a": 1, "b": null, "c": [true]}"#, r#"{"a": "x", "b": "y z", "c": ["\u001b\u0085"]}"#);
+    assert_edit(old, new, new);
     assert_edit("{\"a\":1}", "{b: no}", "{\"b\": false}");
 }
 
