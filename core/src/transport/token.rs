@@ -126,6 +126,9 @@ const EXPIRY_MARGIN: Duration = Duration::from_millis(500);
 /// A token that only some members know is renewed within this time. A rolling restart may be over by then.
 const PARTIAL_TOKEN_LIFETIME: Duration = Duration::from_secs(600);
 
+const BYTE_ORDER_MARK_HINT: &str =
+    "password_file starts with a byte order mark, which counts as a part of the password: save the file without it";
+
 pub(super) struct Tokens {
     /// Which token to renew although it still works, and after how long.
     plan: watch::Sender<Option<(TokenVersion, Duration)>>,
@@ -293,6 +296,7 @@ impl Tokens {
                     return Ok(());
                 }
                 let Credentials { name, password } = locked(credentials).clone();
+                let is_from_file = matches!(password, Password::File(_));
                 let password = self.read_password(op, password).await?;
                 if let Some(Refusal { error, password: refused, until, .. }) = &*refusal
                     && *refused == password
@@ -310,6 +314,12 @@ impl Tokens {
                         (Err(error), Some(retry)) if error.kind() == ErrorKind::Unauthenticated => retry.await,
                         (granted, _) => granted.inspect(|_| *locked(&tokens.accepted) = Some(password.clone())),
                     };
+                    let granted = granted.map_err(|error| match error.kind() {
+                        ErrorKind::Unauthenticated if is_from_file && password.starts_with('\u{feff}') => {
+                            error.append_detail(BYTE_ORDER_MARK_HINT)
+                        }
+                        _ => error,
+                    });
                     // The receiver no longer exists if all callers have stopped waiting.
                     reply.send(tokens.finish_renewal(op, granted, password, refusal)).unwrap_or_default();
                 };

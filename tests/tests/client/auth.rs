@@ -149,3 +149,19 @@ async fn the_last_password_stays_in_use_if_its_file_cannot_be_read() {
     }
     assert_eq!(log.lines(&["the last password stays in use"]).len(), 1, "{}", log.text());
 }
+
+#[tokio::test]
+async fn a_refusal_names_the_byte_order_mark_of_a_password_file() {
+    let server = Server::start(ServerOptions::new().auth(Auth::simple(Duration::from_secs(300)))).await;
+    let (auth, file) = (server.auth().expect("a user"), tempfile::NamedTempFile::new().expect("a file"));
+    let config = ClientConfig::new([server.endpoint()]).user_with_password_file(&auth.user, file.path());
+    let marked = format!("\u{feff}{}", auth.password);
+    for password in ["wrong", &marked] {
+        std::fs::write(&file, password).expect("written");
+        let error = Client::connect(config.clone()).await.expect_err("refused");
+        assert_eq!(error.kind(), ErrorKind::Unauthenticated, "{error}");
+        assert_eq!(error.to_string().contains("byte order mark"), password == marked, "{error}");
+    }
+    server.client().await.user_change_password(auth.user.as_str(), marked).await.expect("changed");
+    connect_with(config).await;
+}

@@ -29,6 +29,9 @@ impl Address {
 
     /// Parses one endpoint. `default_tls` says whether an endpoint without a scheme uses TLS.
     pub(crate) fn parse(text: &str, default_tls: bool) -> Result<Self, String> {
+        if text.is_empty() {
+            return Err("the item is empty: remove it, or the separator beside it".to_string());
+        }
         let (tls, authority) = match text.split_once("://") {
             None => (default_tls, text),
             Some((scheme, rest)) if scheme.eq_ignore_ascii_case("http") => (false, rest),

@@ -36,7 +36,7 @@ fn endpoints_are_read_as_written() {
 #[test]
 fn invalid_endpoints_are_refused() {
     let table = [
-        ("", "port is missing"),
+        ("", "is empty"),
         ("localhost", "port is missing"),
         ("localhost:", "port is missing"),
         (":2379", "host is missing"),
@@ -266,7 +266,7 @@ fn one_string_may_list_several_endpoints() {
         let addresses: Vec<_> = config.resolve().unwrap().addresses.iter().map(ToString::to_string).collect();
         assert_eq!(addresses, ["http://a:1", "http://b:2", "http://c:3"], "{text}");
     }
-    assert!(refused(&ClientConfig::new(["a:1,"])).contains("endpoints[0] \"\": the port is missing"));
+    assert!(refused(&ClientConfig::new(["a:1,"])).contains("endpoints[0] \"\": the item is empty"));
     for password in ["hu,sh", "hu;sh"] {
         let message = refused(&ClientConfig::new([format!("http://user:{password}@a:1")]));
         assert!(

@@ -37,9 +37,9 @@ impl Pem {
     /// not get into a log.
     pub(super) fn read(&self) -> Result<Zeroizing<Vec<u8>>, String> {
         let path = match self {
-            Pem::Bytes(bytes) => return Ok(Zeroizing::new(bytes.clone())),
+            Pem::Bytes(bytes) => return Ok(without_byte_order_mark(bytes)),
             Pem::File(path) if is_document(path) => {
-                return Ok(Zeroizing::new(path.as_os_str().as_encoded_bytes().to_vec()));
+                return Ok(without_byte_order_mark(path.as_os_str().as_encoded_bytes()));
             }
             Pem::File(path) => path,
         };
@@ -60,6 +60,10 @@ impl Pem {
     }
 }
 
+fn without_byte_order_mark(pem: &[u8]) -> Zeroizing<Vec<u8>> {
+    Zeroizing::new(pem.strip_prefix("\u{feff}".as_bytes()).unwrap_or(pem).to_vec())
+}
+
 /// Reads a file without its byte-order mark. Waits for a pipe only if it has a writer, and for at most 5 s.
 fn read_file(path: &Path) -> io::Result<Zeroizing<Vec<u8>>> {
     const INTERVAL: Duration = Duration::from_millis(10);
@@ -70,9 +74,7 @@ fn read_file(path: &Path) -> io::Result<Zeroizing<Vec<u8>>> {
             Ok(_) if content.is_empty() && file.metadata()?.file_type().is_fifo() => {
                 return Err(io::Error::other("the pipe is empty; use a file, because it is read more than once"));
             }
-            Ok(_) => {
-                return Ok(Zeroizing::new(content.strip_prefix("\u{feff}".as_bytes()).unwrap_or(&content).to_vec()));
-            }
+            Ok(_) => return Ok(without_byte_order_mark(&content)),
             Err(error) if error.kind() == io::ErrorKind::WouldBlock => std::thread::sleep(INTERVAL),
             Err(error) => return Err(error),
         }
@@ -111,4 +113,17 @@ pub(super) fn roots(certificates: &[CertificateDer<'static>]) -> Result<RootCert
 pub(super) fn private_key(pem: &[u8]) -> Result<PrivateKeyDer<'static>, String> {
     // As in `certificates`, the parser's message could repeat a part of the key.
     PrivateKeyDer::from_pem_slice(pem).map_err(|_| "contains no private key that can be read".to_string())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_key_that_is_given_as_bytes_or_text_may_start_with_a_byte_order_mark() {
+        let key = "\u{feff}-----BEGIN PRIVATE KEY-----\r\nAAAA\r\n-----END PRIVATE KEY-----\r\n";
+        for pem in [Pem::Bytes(key.into()), Pem::File(key.into())] {
+            private_key(&pem.read().unwrap()).unwrap();
+        }
+    }
 }
