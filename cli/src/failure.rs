@@ -5,9 +5,9 @@ use std::os::unix::process::ExitStatusExt;
 use std::process::{ExitCode, ExitStatus};
 
 use clap::error::ContextValue;
+use gocore_etcd_core::config::engine::escape;
 use gocore_etcd_core::{Error, ErrorKind};
 
-use crate::escape::escape;
 use crate::stderr::Stderr;
 
 /// A running program has not applied a configuration.

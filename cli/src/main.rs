@@ -15,7 +15,6 @@
 mod check;
 mod config;
 mod discover;
-mod escape;
 mod failure;
 mod hidden_input;
 mod http;

@@ -3,9 +3,9 @@
 use std::io::{self, IsTerminal, Write};
 
 use comfy_table::{Table, presets};
+use gocore_etcd_core::config::engine::{escape, escape_json};
 use serde::Serialize;
 
-use crate::escape::{escape, escape_json};
 use crate::failure::{self, CliResult, Failure};
 
 /// The chosen form of the output.
@@ -31,14 +31,14 @@ impl Output {
             column.set_padding((0, 2));
         }
         for entry in entries {
-            table.add_row(row(entry).map(|cell| if cell.is_empty() { "-".to_owned() } else { escape(&cell) }));
+            table.add_row(row(entry).map(|cell| if cell.is_empty() { "-".to_owned() } else { escape(cell) }));
         }
         print(&format!("{}\n", table.trim_fmt()))
     }
 
     /// Prints one event as a JSON value, or as a line of text.
     pub(crate) fn print_event<T: Serialize>(self, event: &T, line: impl FnOnce(&T) -> String) -> CliResult<()> {
-        if self.json { print_json(event) } else { print(&format!("{}\n", escape(&line(event)))) }
+        if self.json { print_json(event) } else { print(&format!("{}\n", escape(line(event)))) }
     }
 }
 

@@ -1,15 +1,17 @@
 //! How etcd is reached: flags first, then etcdctl's variables, so that a shell that is set up for etcdctl needs no
 //! further settings.
 
+use std::collections::BTreeSet;
 use std::env;
 use std::path::PathBuf;
+use std::sync::Mutex;
 use std::time::Duration;
 
 use clap::Args;
+use gocore_etcd_core::config::engine::shell_option;
 use gocore_etcd_core::{Client, ClientConfig, ErrorKind, TlsConfig};
 use tokio::time::{Instant, sleep, timeout_at};
 
-use crate::escape::shell_word;
 use crate::failure::{self, CliResult, Failure, print_message};
 use crate::stderr::Stderr;
 
@@ -118,7 +120,7 @@ impl Settings {
             ("password-file", path(&self.password_file)),
             ("prefix", self.prefix.clone()),
         ];
-        let flags = flags.into_iter().filter_map(|(name, value)| Some(format!(" --{name} {}", shell_word(&value?))));
+        let flags = flags.into_iter().filter_map(|(name, value)| Some(format!(" {}", shell_option(name, &value?))));
         format!("gocore-etcd{}", flags.collect::<String>())
     }
 
@@ -131,6 +133,10 @@ impl Settings {
     pub(crate) fn endpoints(&self) -> CliResult<Vec<String>> {
         let flags = (!self.endpoints.is_empty()).then(|| endpoint_flags().join(","));
         let endpoints = flag_or_variable(flags, "ETCDCTL_ENDPOINTS")?.unwrap_or("127.0.0.1:2379".to_owned());
+        // The client refuses a user in an endpoint, and hides it. It could not hide the parts of a password with a comma.
+        if endpoints.contains('@') {
+            return Ok(vec![endpoints]);
+        }
         let endpoints = endpoints.split([',', ';']).map(|endpoint| endpoint.trim().to_owned());
         Ok(endpoints.filter(|endpoint| !endpoint.is_empty()).collect())
     }
@@ -236,8 +242,24 @@ fn is_false(value: &str) -> bool {
     matches!(value, "0" | "f" | "F" | "false" | "False" | "FALSE")
 }
 
-/// Parses `5s` and `1m30s`; a number alone is in seconds.
+/// As [`parse_duration_quietly`], with a warning for the unit `M`, which is a month.
 pub(crate) fn parse_duration(text: &str) -> Result<Duration, String> {
+    // Arguments and variables may be parsed several times.
+    static WARNED: Mutex<BTreeSet<String>> = Mutex::new(BTreeSet::new());
+    let duration = parse_duration_quietly(text)?;
+    let has_months = text.split(|c: char| !c.is_alphabetic()).any(|unit| unit == "M");
+    if has_months && WARNED.lock().is_ok_and(|mut warned| warned.insert(text.to_owned())) {
+        let (days, minutes, months) =
+            (duration.as_secs() / 86_400, text.replace('M', "m"), text.replace('M', "months"));
+        print_message(&format!(
+            "warning: {text} is {days} days, because M is a month: write {minutes} for minutes, or {months}"
+        ));
+    }
+    Ok(duration)
+}
+
+/// Parses `5s` and `1m30s`; a number alone is in seconds.
+pub(crate) fn parse_duration_quietly(text: &str) -> Result<Duration, String> {
     let seconds = text.parse::<f64>().ok().map(Duration::try_from_secs_f64);
     match seconds {
         Some(duration) => duration.map_err(|error| error.to_string()),

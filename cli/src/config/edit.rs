@@ -11,11 +11,12 @@ use gocore_etcd_core::{Document, EtcdSource};
 use tempfile::TempPath;
 use tokio::process::Command;
 
+use super::suggestion::Suggestions;
 use super::{file, load, warn_of_deleted_key};
 use crate::failure::{self, CliResult, Failure, print_message};
 use crate::signals::{Signals, set_command_running, terminated_by};
 
-pub(super) async fn run(source: &EtcdSource, name: &str) -> CliResult<Saved> {
+pub(super) async fn run(source: &EtcdSource, suggest: &Suggestions, name: &str) -> CliResult<Saved> {
     let stored = match load(source, None).await {
         // With revision 0, `save_if` saves only if nothing is stored.
         Err(failure) if failure.code == failure::NOT_FOUND => Document::default(),
@@ -29,7 +30,7 @@ pub(super) async fn run(source: &EtcdSource, name: &str) -> CliResult<Saved> {
         Ok(None) => Ok(Editor(source).current().await?),
         Ok(Some(document)) => match Editor(source).save_if(&document, stored.revision()).await {
             Ok(saved) => {
-                warn_of_deleted_nested_keys(name, &stored, &document);
+                warn_of_deleted_nested_keys(suggest, name, &stored, &document);
                 Ok(saved)
             }
             Err(error) => Err(keep_edited_file(file, &before, error.into())),
@@ -38,10 +39,10 @@ pub(super) async fn run(source: &EtcdSource, name: &str) -> CliResult<Saved> {
     }
 }
 
-fn warn_of_deleted_nested_keys(name: &str, before: &Document, after: &Document) {
+fn warn_of_deleted_nested_keys(suggest: &Suggestions, name: &str, before: &Document, after: &Document) {
     let after = after.flat();
     if let Some(key) = before.flat().keys().find(|key| may_be_nested_key(key.as_bytes()) && !after.contains_key(*key)) {
-        warn_of_deleted_key(name, key);
+        warn_of_deleted_key(suggest, name, key);
     }
 }
 

@@ -43,7 +43,8 @@ pub(super) fn read_value() -> CliResult<String> {
         return Err(failed(failure::MALFORMED, "the value is too large"));
     }
     let text = String::from_utf8(bytes).map_err(|_| failed(failure::MALFORMED, "not UTF-8"))?;
-    match text.strip_suffix("\r\n").or(text.strip_suffix('\n')).unwrap_or(&text) {
+    let text = text.strip_prefix('\u{feff}').unwrap_or(&text);
+    match text.strip_suffix("\r\n").or(text.strip_suffix('\n')).unwrap_or(text) {
         "" => Err(failed(failure::MALFORMED, "no content; give an empty string as an argument")),
         value => Ok(value.to_owned()),
     }

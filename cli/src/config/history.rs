@@ -7,31 +7,37 @@ use gocore_etcd_core::config::engine::{Editor, RecordResult, Saved};
 use serde::Serialize;
 
 use super::secrets::{SecretFlags, masked_action, masked_message};
+use super::suggestion::Suggestions;
 use crate::failure::{CliResult, print_message};
 use crate::output::Output;
 
-pub(super) fn print_that_copies_remain(name: &str) {
-    print_message(&format!(
-        "copies of old values remain in the history of {name}; `config forget {name}` deletes them"
-    ));
+pub(super) fn print_that_copies_remain(suggest: &Suggestions, name: &str) {
+    let forget = suggest.command("forget", name);
+    print_message(&format!("copies of old values remain in the history of {name}; `{forget}` deletes them"));
 }
 
 /// Prints that a deleted configuration still has copies in its history, unless that was printed already or it has none.
-pub(super) async fn warn_of_remaining_copies(source: &EtcdSource, name: &str, recorded: &RecordResult) {
+pub(super) async fn warn_of_remaining_copies(
+    source: &EtcdSource,
+    suggest: &Suggestions,
+    name: &str,
+    recorded: &RecordResult,
+) {
     match recorded {
         RecordResult::Version { is_first: true, .. } => {}
-        RecordResult::Version { .. } => print_that_copies_remain(name),
-        RecordResult::Nothing | RecordResult::Denied(_) => warn_of_copies_in(source, name).await,
+        RecordResult::Version { .. } => print_that_copies_remain(suggest, name),
+        RecordResult::Nothing | RecordResult::Denied(_) => warn_of_copies_in(source, suggest, name).await,
     }
 }
 
 /// Warns if the history of `name` has versions, or if that is unknown.
-async fn warn_of_copies_in(source: &EtcdSource, name: &str) {
+async fn warn_of_copies_in(source: &EtcdSource, suggest: &Suggestions, name: &str) {
     match source.history().await {
         Ok(versions) if versions.is_empty() => {}
-        Ok(_) => print_that_copies_remain(name),
+        Ok(_) => print_that_copies_remain(suggest, name),
         Err(error) => print_message(&format!(
-            "copies of old values may remain in the history of {name} ({error}); `config forget {name}` deletes them"
+            "copies of old values may remain in the history of {name} ({error}); `{}` deletes them",
+            suggest.command("forget", name)
         )),
     }
 }
@@ -79,11 +85,17 @@ pub(super) async fn list(source: &EtcdSource, flags: SecretFlags, output: Output
     })
 }
 
-pub(super) async fn rollback(source: &EtcdSource, name: &str, version: Option<i64>) -> CliResult<Saved> {
+pub(super) async fn rollback(
+    source: &EtcdSource,
+    suggest: &Suggestions,
+    name: &str,
+    version: Option<i64>,
+) -> CliResult<Saved> {
     let (saved, target, nested_config_key) = Editor(source).rollback(version).await?;
     if let Some(key) = nested_config_key {
         print_message(&format!(
-            "warning: keys such as {key} were changed or deleted, and may belong to a nested configuration; `config rollback {name}` undoes this"
+            "warning: keys such as {key} were changed or deleted, and may belong to a nested configuration; `{}` undoes this",
+            suggest.command("rollback", name)
         ));
     }
     if saved.has_changed() {
@@ -92,7 +104,11 @@ pub(super) async fn rollback(source: &EtcdSource, name: &str, version: Option<i6
     Ok(saved)
 }
 
-pub(super) async fn forget(open: impl Fn(&str) -> gocore_etcd_core::Result<EtcdSource>, name: &str) -> CliResult<()> {
+pub(super) async fn forget(
+    open: impl Fn(&str) -> gocore_etcd_core::Result<EtcdSource>,
+    suggest: &Suggestions,
+    name: &str,
+) -> CliResult<()> {
     print_message(&match Editor(&open(name)?).forget_history().await? {
         true => format!(
             "the history of {name} was deleted; etcd keeps deleted values until its next compaction, and until then `config rollback` can restore them"
@@ -102,7 +118,7 @@ pub(super) async fn forget(open: impl Fn(&str) -> gocore_etcd_core::Result<EtcdS
     // The history of an outer configuration has these values too.
     let name = name.trim_matches('/');
     for (slash, _) in name.match_indices('/') {
-        warn_of_copies_in(&open(&name[..slash])?, &name[..slash]).await;
+        warn_of_copies_in(&open(&name[..slash])?, suggest, &name[..slash]).await;
     }
     Ok(())
 }

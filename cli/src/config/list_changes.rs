@@ -4,7 +4,7 @@
 use std::collections::BTreeSet;
 
 use gocore_etcd_core::Document;
-use gocore_etcd_core::config::engine::{RawMap, RawValue, contains_password, key_in_path};
+use gocore_etcd_core::config::engine::{RawMap, RawValue, key_in_path};
 
 use super::value::{format_inline, pair_items};
 
@@ -48,7 +48,6 @@ impl Lines {
     fn add_maps(&mut self, prefix: &str, is_in_list: bool, maps: [Side<'_, RawMap>; 2]) {
         for key in maps.iter().flat_map(|(_, shown)| shown.entries.keys()).collect::<BTreeSet<_>>() {
             let name = match key.char_indices().nth(MAX_KEY_CHARS) {
-                _ if contains_password(key) => "<secret>".to_owned(),
                 Some((end, _)) => key_in_path(&key[..end]) + "…",
                 None => key_in_path(key),
             };

@@ -1,6 +1,7 @@
 //! `gocore-etcd config`: configuration documents.
 
 mod arguments;
+mod difference;
 mod edit;
 mod file;
 mod history;
@@ -10,6 +11,7 @@ mod list_changes;
 mod reports;
 mod secrets;
 mod status;
+mod suggestion;
 mod value;
 mod verdict;
 mod wait;
@@ -18,14 +20,15 @@ mod write;
 use std::collections::BTreeSet;
 use std::process::ExitCode;
 
-use gocore_etcd_core::config::engine::{Editor, NestedPolicy, PreviousValue, RawValue, Saved};
+use gocore_etcd_core::config::engine::{Editor, NestedPolicy, PreviousValue, RawValue, Saved, escape};
 use gocore_etcd_core::{Client, ConfigSourceOptions, Document, ErrorKind, EtcdSource};
 use serde_json::json;
 
 pub(crate) use self::arguments::Arguments;
 use self::arguments::Command;
 use self::reports::DEFAULT_WAIT_TIMEOUT;
-use self::secrets::SecretFlags;
+use self::secrets::{MaskedKeys, SecretFlags};
+use self::suggestion::Suggestions;
 use self::write::{WaitFlags, Write, WriteFlags};
 use crate::failure::{self, CliResult, Failure, print_message};
 use crate::output::{Output, print_json_text, print_text};
@@ -39,14 +42,10 @@ pub(crate) async fn run(
 ) -> CliResult<ExitCode> {
     let options = ConfigSourceOptions { allow_nested_name: arguments.allow_nested_name };
     let open = |name: &str| client.config_source_with(name, options);
-    let command = &format!(
-        "{} config{}",
-        settings.command(),
-        if options.allow_nested_name { " --allow-nested-name" } else { "" }
-    );
+    let suggest = &Suggestions::new(settings);
     let write = async |name: &str, flags: WriteFlags, wait| {
         let source = flags.prepare(open(name)?).await?;
-        CliResult::Ok(Write { client, name: name.to_owned(), source, wait, output, command })
+        CliResult::Ok(Write { client, name: name.to_owned(), source, wait, output, suggest })
     };
     match arguments.command {
         // Elsewhere an empty name means `config`. Here it is more likely a shell variable that is not set.
@@ -70,11 +69,11 @@ pub(crate) async fn run(
             };
             write(&name, flags, WaitFlags::default())
                 .await?
-                .run(async |source| delete(source, &name, nested).await)
+                .run(async |source| delete(source, suggest, &name, nested).await)
                 .await?;
         }
         Command::Edit { name, flags, wait } => {
-            write(&name, flags, wait).await?.run_editor(async |source| edit::run(source, &name).await).await?;
+            write(&name, flags, wait).await?.run_editor(async |source| edit::run(source, suggest, &name).await).await?;
         }
         Command::Diff { name, file, version, recursive, secrets } => {
             let differs = match file {
@@ -110,10 +109,10 @@ pub(crate) async fn run(
         Command::Rollback { name, version, flags, wait, .. } => {
             write(&name, flags, wait)
                 .await?
-                .run(async |source| history::rollback(source, &name, version).await)
+                .run(async |source| history::rollback(source, suggest, &name, version).await)
                 .await?;
         }
-        Command::Forget { name } => history::forget(open, &name).await?,
+        Command::Forget { name } => history::forget(open, suggest, &name).await?,
         Command::Watch { name } => watch(&open(&name)?, output).await?,
     }
     Ok(ExitCode::SUCCESS)
@@ -199,7 +198,7 @@ async fn warn_of_index_in_map(source: &EtcdSource, path: &str) {
     }
 }
 
-async fn delete(source: &EtcdSource, name: &str, nested: NestedPolicy) -> CliResult<Saved> {
+async fn delete(source: &EtcdSource, suggest: &Suggestions, name: &str, nested: NestedPolicy) -> CliResult<Saved> {
     let (saved, lost) = Editor(source).delete(nested).await.map_err(|error| match error.kind() {
         ErrorKind::InvalidArgument if nested == NestedPolicy::Refuse => {
             Failure::new(failure::USAGE, format!("{error}; nothing was deleted: give --recursive or --keep-nested"))
@@ -207,16 +206,17 @@ async fn delete(source: &EtcdSource, name: &str, nested: NestedPolicy) -> CliRes
         _ => error.into(),
     })?;
     if let Some(key) = lost.filter(|_| nested != NestedPolicy::Delete) {
-        warn_of_deleted_key(name, &key);
+        warn_of_deleted_key(suggest, name, &key);
     }
     print_message(&format!("{name} was deleted at revision {}", saved.revision()));
-    history::warn_of_remaining_copies(source, name, &saved.recorded).await;
+    history::warn_of_remaining_copies(source, suggest, name, &saved.recorded).await;
     Ok(saved)
 }
 
-fn warn_of_deleted_key(name: &str, key: &str) {
+fn warn_of_deleted_key(suggest: &Suggestions, name: &str, key: &str) {
     print_message(&format!(
-        "warning: keys such as {key} were deleted, and may belong to a nested configuration; `config rollback {name}` undoes this"
+        "warning: keys such as {key} were deleted, and may belong to a nested configuration; `{}` undoes this",
+        suggest.command("rollback", name)
     ));
 }
 
@@ -252,18 +252,20 @@ async fn diff(
 ) -> CliResult<bool> {
     // `stored` lacks the malformed values and, unless `recursive`, the nested configurations that an import would keep.
     let (stored, stored_malformed, kept_key) = Editor(source).load_readable((!recursive).then_some(new)).await?;
-    warn_of_kept_keys(kept_key);
-    let stored = print_warnings(stored);
+    warn_of_kept_keys(kept_key.map(|key| flags.mask_words(&key)));
+    stored.warnings().iter().for_each(|warning| print_message(&format!("warning: {}", flags.mask_words(warning))));
     let text = |malformed: &str, document: &Document| format!("{malformed}{}", value::comparable_yaml(document));
     let (old_text, new_text) = (text(&stored_malformed, &stored), text(malformed, new));
+    let keys = &mut MaskedKeys::default();
+    let documents = [&stored, new].map(|it| if flags.show_secrets { it.clone() } else { keys.mask_document(it) });
     let ([old_lines, new_lines], shown) = match flags.show_secrets {
-        true => ([stored_malformed, malformed.to_owned()], [stored.clone(), new.clone()]),
-        false => (secrets::masked_lines([&stored_malformed, malformed]), secrets::masked([&stored, new])),
+        true => ([stored_malformed, malformed.to_owned()], documents.clone()),
+        false => (secrets::masked_lines([&stored_malformed, malformed], keys), secrets::masked(documents.each_ref())),
     };
     let (old_shown, new_shown) = (text(&old_lines, &shown[0]), text(&new_lines, &shown[1]));
-    let diff = similar::TextDiff::from_lines(&old_shown, &new_shown);
-    print_text(&diff.unified_diff().header(&format!("{name} in etcd"), label).to_string())?;
-    print_text(&list_changes::describe([&stored, new], shown.each_ref()))?;
+    let headers = [escape(format_args!("{name} in etcd")), escape(label)];
+    print_text(&difference::unified([&old_shown, &new_shown], [&headers[0], &headers[1]]))?;
+    print_text(&list_changes::describe(documents.each_ref(), shown.each_ref()))?;
     // The lines do not show the YAML tags that the warnings name.
     let has_ignored_parts = !stored.warnings().is_empty() && stored.warnings() != new.warnings();
     if has_ignored_parts && old_text == new_text {
@@ -275,7 +277,10 @@ async fn diff(
 async fn diff_version(source: &EtcdSource, name: &str, version: Option<i64>, flags: SecretFlags) -> CliResult<bool> {
     let label = version.map_or("before the last change".to_owned(), |version| format!("version {version}"));
     let (document, malformed) = Editor(source).load_readable_version(version).await?;
-    document.warnings().iter().for_each(|warning| print_message(&format!("warning: {label}: {warning}")));
+    document
+        .warnings()
+        .iter()
+        .for_each(|warning| print_message(&format!("warning: {label}: {}", flags.mask_words(warning))));
     diff(source, name, &document, &malformed, &label, true, flags).await
 }
 

@@ -6,7 +6,8 @@ use clap::Args;
 use gocore_etcd_core::Document;
 use gocore_etcd_core::config::Value;
 use gocore_etcd_core::config::engine::{
-    RawMap, RawValue, contains_password, contains_pem_key, is_secret_name, may_be_secret,
+    RawMap, RawValue, announces_secret, contains_password, contains_pem_key, is_secret_name, may_be_secret,
+    names_secret, names_webhook,
 };
 
 use super::value;
@@ -17,10 +18,12 @@ pub(super) struct SecretFlags {
     /// Show what may be a secret, instead of <secret>
     ///
     /// A difference shows no unchanged or moved string. It hides a changed value if its path, or a `name` beside it, has
-    /// a word such as `password`, `token`, `auth` or `key`. It also hides PEM keys, and strings with @ or =, which may be
-    /// a URL or a connection string, and embedded files: strings with a line break, or within braces or brackets like
-    /// JSON. The history hides the rest of a path after such a word, and a message with a password in a URL, with
-    /// `api_key=…` or with a PEM key. This goes by names, and can miss a secret.
+    /// a word such as `password`, `token`, `auth`, `key` or `webhook`, or if its text or the list item before it names a
+    /// secret, as in `Authorization: Bearer X` and `[--password, X]`. It also hides PEM keys, and strings with @ or =,
+    /// which may be a URL or a connection string, and embedded files: strings with a line break, or within braces or
+    /// brackets like JSON. A map's key with a password is replaced by a number. The history hides the rest of a path
+    /// after a word such as `password`, and a message with a password in a URL, with `api_key=…` or with a PEM key. This
+    /// goes by names, and can miss a secret.
     #[arg(long)]
     pub(super) show_secrets: bool,
 }
@@ -30,6 +33,55 @@ const CHANGED: &str = "<secret, changed>";
 const UNCHANGED: &str = "<unchanged>";
 /// For the old and the new document. They differ, so that the difference shows a new order.
 const MOVED: [&str; 2] = ["<moved away>", "<moved here>"];
+
+/// Puts a number in place of each key that contains a password. Equal keys stay equal, and others stay distinct.
+#[derive(Default)]
+pub(super) struct MaskedKeys(BTreeMap<String, usize>);
+
+impl MaskedKeys {
+    pub(super) fn mask_document(&mut self, document: &Document) -> Document {
+        let mut root = (*document.raw()).clone();
+        self.mask_map(&mut root);
+        Document::from_raw(root)
+    }
+
+    fn mask(&mut self, key: String) -> String {
+        // A key that looks like a mask could otherwise replace one.
+        if !contains_password(&key) && !key.starts_with("<secret ") && !key.starts_with("<hidden ") {
+            return key;
+        }
+        // The mask hides the values below it if the key would have.
+        let (word, next) = (if hides_values(&key) { "secret" } else { "hidden" }, self.0.len() + 1);
+        format!("<{word} {}>", self.0.entry(key).or_insert(next))
+    }
+
+    fn mask_map(&mut self, map: &mut RawMap) {
+        map.entries =
+            std::mem::take(&mut map.entries).into_iter().map(|(key, value)| (self.mask(key), value)).collect();
+        map.entries.values_mut().for_each(|value| self.mask_below(value));
+    }
+
+    fn mask_below(&mut self, value: &mut RawValue) {
+        match value {
+            RawValue::Map(map) => self.mask_map(map),
+            RawValue::List(items) => items.iter_mut().for_each(|item| self.mask_below(item)),
+            _ => {}
+        }
+    }
+}
+
+impl SecretFlags {
+    /// A key, or a warning that names one, without a password in it.
+    pub(super) fn mask_words(self, text: &str) -> String {
+        let words = text.split(' ').map(|word| if !self.show_secrets && contains_password(word) { SAME } else { word });
+        words.collect::<Vec<_>>().join(" ")
+    }
+}
+
+/// Whether a difference hides the values at or below this name.
+fn hides_values(name: &str) -> bool {
+    may_be_secret(name, "") || names_webhook(name)
+}
 
 /// The old and the new document, without their secrets and their unchanged strings.
 pub(super) fn masked(documents: [&Document; 2]) -> [Document; 2] {
@@ -79,15 +131,14 @@ impl<'a> ChangedStrings<'a> {
         let (mut pairs, mut has_secret_name) = (BTreeMap::<&str, Pair<'a, RawValue>>::new(), false);
         for (side, map) in maps.into_iter().enumerate() {
             for (key, value) in map.into_iter().flat_map(|map| &mut map.entries) {
-                has_secret_name |= is_name(key) && may_be_secret(&value::format_value(value), "");
+                has_secret_name |= is_name(key) && hides_values(&value::format_value(value));
                 pairs.entry(key).or_default()[side] = Some(value);
             }
         }
         for (key, pair) in pairs {
             // The name of a whole document says nothing about its sections.
             let is_section = place.key.is_none() && pair.iter().flatten().all(|it| matches!(it, RawValue::Map(_)));
-            let is_secret =
-                place.is_secret || may_be_secret(key, "") || (has_secret_name && !is_name(key) && !is_section);
+            let is_secret = place.is_secret || hides_values(key) || (has_secret_name && !is_name(key) && !is_section);
             self.mask(Place { key: Some(key), is_secret, ..place }, pair);
         }
     }
@@ -96,8 +147,13 @@ impl<'a> ChangedStrings<'a> {
         let place = Place { is_in_old_list: place.is_in_old_list || lists[0].is_some(), ..place };
         let lists = lists.map(|list| list.map(Vec::as_mut_slice).unwrap_or_default());
         let pairs = value::pair_items(lists.each_ref().map(|list| &**list));
+        let announces = |item: &RawValue| item.kind() == "a string" && announces_secret(&value::format_value(item));
+        let follows_name =
+            lists.each_ref().map(|list| [false].into_iter().chain(list.iter().map(announces)).collect::<Vec<_>>());
         let [mut old, mut new] = lists.map(|list| list.iter_mut());
         for [in_old, in_new] in pairs {
+            let is_named = in_old.is_some_and(|at| follows_name[0][at]) || in_new.is_some_and(|at| follows_name[1][at]);
+            let place = Place { is_secret: place.is_secret || is_named, ..place };
             self.mask(place, [in_old.and_then(|_| old.next()), in_new.and_then(|_| new.next())]);
         }
     }
@@ -108,7 +164,9 @@ impl<'a> ChangedStrings<'a> {
         for (side, value) in pair.into_iter().enumerate() {
             let Some(value) = value.filter(|it| !matches!(it.value(), Value::Null | Value::Bool(_))) else { continue };
             let (text, is_string) = (value::format_value(value), matches!(value.value(), Value::Text(_)));
-            let is_secret = place.is_secret || may_be_secret("", &text) || (is_string && is_embedded_file(&text));
+            let is_secret = place.is_secret
+                || may_be_secret("", &text)
+                || (is_string && (is_embedded_file(&text) || names_secret(&text)));
             if is_secret {
                 *value = value::string(if side == 1 && has_changed { CHANGED } else { SAME });
             } else if is_string && old == new {
@@ -137,24 +195,28 @@ fn is_embedded_file(text: &str) -> bool {
 }
 
 /// The same for the lines `# not valid YAML: KEY: TEXT`. Such a text may have the names of secrets itself.
-pub(super) fn masked_lines([old, new]: [&str; 2]) -> [String; 2] {
-    let masked = |line: &str| {
+pub(super) fn masked_lines([old, new]: [&str; 2], keys: &mut MaskedKeys) -> [String; 2] {
+    let mut masked = |line: &str| {
         let Some(at) = line.match_indices(": ").nth(1).map(|(at, _)| at) else { return format!("{line}\n") };
         let (start, text) = line.split_at(at + 2);
         let has_changed = old.lines().any(|it| it.starts_with(start) && it != line);
-        let shown = match may_be_secret(line, text) {
+        let shown = match may_be_secret(line, text) || names_webhook(line) || names_secret(text) {
             true if has_changed => CHANGED,
             true => SAME,
             false if [old, new].iter().all(|lines| lines.lines().any(|it| it == line)) => UNCHANGED,
             false => text,
         };
-        format!("{start}{shown}\n")
+        let (label, key) = line[..at].split_once(": ").unwrap_or_default();
+        format!("{label}: {}: {shown}\n", keys.mask(key.to_owned()))
     };
-    [old, new].map(|lines| lines.lines().map(masked).collect())
+    [old, new].map(|lines| lines.lines().map(&mut masked).collect())
 }
 
 /// An action of the history, such as `set tokens.abc`, without what follows the name of a secret.
 pub(super) fn masked_action(action: &str) -> String {
+    if contains_password(action) {
+        return format!("{} {SAME}", action.split(' ').next().unwrap_or_default());
+    }
     let is_secret = |at: &usize| may_be_secret(&action[..*at], "");
     match action.match_indices('.').map(|(at, _)| at).find(is_secret) {
         Some(at) => format!("{}.{SAME}", &action[..at]),

@@ -3,7 +3,8 @@
 use gocore_etcd_core::Document;
 use gocore_etcd_core::config::engine::RawValue;
 use gocore_etcd_core::config::{Map, Value};
-use similar::{Algorithm, capture_diff_slices};
+
+use super::difference;
 
 /// Takes the argument as a string, without parsing it as YAML. A [`RawValue`] is a value that also keeps how it was
 /// written (its `text`), such as `1.10`.
@@ -84,7 +85,7 @@ pub(super) fn comparable_yaml(document: &Document) -> String {
 pub(super) fn pair_items(lists: [&[RawValue]; 2]) -> Vec<[Option<usize>; 2]> {
     let [old, new] = lists.map(|list| list.iter().map(format_inline).collect::<Vec<_>>());
     let (mut old_indexes, mut new_indexes, mut pairs) = (0..old.len(), 0..new.len(), Vec::new());
-    for step in capture_diff_slices(Algorithm::Myers, &old, &new) {
+    for step in difference::steps(&old, &new) {
         let mut old = old_indexes.by_ref().take(step.old_range().len());
         let mut new = new_indexes.by_ref().take(step.new_range().len());
         pairs.extend((0..old.len().max(new.len())).map(|_| [old.next(), new.next()]));

@@ -11,9 +11,9 @@ use tokio::time::{Instant, sleep};
 
 use super::history::print_that_copies_remain;
 use super::reports::{DEFAULT_WAIT_TIMEOUT, LiveReports};
+use super::suggestion::Suggestions;
 use super::verdict::Verdict;
 use super::wait::{Goal, READ_INTERVAL, UNDO_TIME, Waiter};
-use crate::escape::shell_word;
 use crate::failure::{self, CliResult, Failure, print_message};
 use crate::output::{Output, print_json};
 use crate::settings::parse_duration;
@@ -143,8 +143,7 @@ pub(super) struct Write<'a> {
     pub(super) source: EtcdSource,
     pub(super) wait: WaitFlags,
     pub(super) output: Output,
-    /// How a command of `config` starts that reaches the same etcd, for a shell.
-    pub(super) command: &'a str,
+    pub(super) suggest: &'a Suggestions,
 }
 
 impl Write<'_> {
@@ -251,7 +250,10 @@ impl Write<'_> {
         }
         let undo = if saved.has_created() { "delete" } else { "rollback" };
         let flag = saved.version().map_or("--no-history".to_owned(), |version| format!("--if-version {version}"));
-        format!("the change of {name} stays saved; to undo it: {} {undo} {} {flag}", self.command, shell_word(name))
+        format!(
+            "the change of {name} stays saved; to undo it: {}",
+            self.suggest.command(&format!("{undo} {flag}"), name)
+        )
     }
 
     fn print_verdict(&self, verdict: Verdict) -> CliResult<Verdict> {
@@ -263,7 +265,7 @@ impl Write<'_> {
     /// Prints what a save has changed and recorded.
     fn announce(&self, saved: &Saved) -> CliResult<Written> {
         match &saved.recorded {
-            RecordResult::Version { is_first: true, .. } => print_that_copies_remain(&self.name),
+            RecordResult::Version { is_first: true, .. } => print_that_copies_remain(self.suggest, &self.name),
             RecordResult::Denied(why) => print_message(&format!("warning: {why}")),
             RecordResult::Version { .. } | RecordResult::Nothing => {}
         }

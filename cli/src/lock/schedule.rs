@@ -2,14 +2,14 @@
 
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
-use crate::settings::parse_duration;
+use crate::settings::parse_duration_quietly;
 
 /// The longest unit that has a fixed length.
 const WEEK: Duration = Duration::from_secs(7 * 24 * 3600);
 
 /// Parses the length of a period. Refuses months and years, which would count with their average length.
 pub(super) fn period(text: &str) -> Result<Duration, String> {
-    let period = parse_duration(text)?;
+    let period = parse_duration_quietly(text)?;
     let is_of_calendar = |unit| humantime::parse_duration(&format!("1{unit}")).is_ok_and(|length| length > WEEK);
     if text.split(|c: char| !c.is_alphabetic()).any(is_of_calendar) {
         let example = r#"--due "$(date -u +%Y-%m-01T00:00:00Z)""#;

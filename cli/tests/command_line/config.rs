@@ -9,6 +9,7 @@ mod draining;
 mod history;
 mod instances;
 mod languages;
+mod pasted;
 mod recipes;
 mod secrets;
 mod status;

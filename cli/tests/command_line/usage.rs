@@ -82,3 +82,28 @@ async fn every_command_shows_an_example_and_is_in_the_bash_completion() {
         assert!(script.contains(command), "{command}");
     }
 }
+
+#[tokio::test]
+async fn a_duration_in_months_gets_one_warning() {
+    let shell = Shell::open().await;
+    let finished = shell.run(&["lock", "a", "--ttl", "5M", "--", "true"]).await;
+    let warning = "gocore-etcd: warning: 5M is 152 days, because M is a month: write 5m for minutes, or 5months\n";
+    assert_eq!((finished.code, finished.err.as_str()), (0, warning));
+    for ttl in ["5m", "5months"] {
+        assert_eq!(shell.run(&["lock", "a", "--ttl", ttl, "--", "true"]).await.err, "");
+    }
+    assert_refused(&shell, &["once", "a", "--every", "5M", "--", "true"], 64, "no fixed length").await;
+    let checked = shell.with_env("ETCDCTL_DIAL_TIMEOUT", "5M").run(&["check"]).await;
+    assert_eq!(checked.err.matches(warning).count(), 1, "{checked:?}");
+}
+
+#[tokio::test]
+async fn no_part_of_a_password_in_an_endpoint_is_printed() {
+    let shell = Shell::open().await;
+    let endpoint = format!("http://me:hush,hush;hush@{}", shell.server.address());
+    let shell = shell.with_env("ETCDCTL_ENDPOINTS", &endpoint);
+    for arguments in [&["locks"][..], &["--json", "check"], &["--endpoints", &endpoint, "locks"]] {
+        let finished = shell.run(arguments).await;
+        assert!(finished.code == 64 && !format!("{finished:?}").contains("hush"), "{finished:?}");
+    }
+}

@@ -74,6 +74,29 @@ pub fn may_be_secret(path: &str, text: &str) -> bool {
         || contains_pem_key(text)
 }
 
+/// Whether a word of the text names a secret that follows, as in `--token X` and `Authorization: Bearer X`.
+pub fn names_secret(text: &str) -> bool {
+    let before_colon = text.rsplit(':').skip(1).any(may_precede_secret);
+    before_colon
+        || text.split_whitespace().rev().skip(1).any(announces_secret)
+        || (text.contains("://") && names_webhook(text))
+}
+
+/// Whether the word after this text may be a secret, as after `--password`.
+pub fn announces_secret(text: &str) -> bool {
+    let word = text.split_whitespace().next_back().unwrap_or_default().trim_matches(['"', '\'']);
+    // An option or a header is certainly a name, so it counts as a path does.
+    let is_name = (word.starts_with('-') || word.ends_with(':')) && !word.contains('=');
+    may_precede_secret(word)
+        || word.eq_ignore_ascii_case("bearer")
+        || (is_name && (may_be_secret(word, "") || names_webhook(word)))
+}
+
+/// Whether this path leads to a webhook, whose URL is its password.
+pub fn names_webhook(path: &str) -> bool {
+    letters(path).contains("webhook")
+}
+
 /// Whether the string has a key in PEM format, or is any PEM file in base64.
 pub fn contains_pem_key(string: &str) -> bool {
     (string.contains("-----BEGIN") && string.contains(" KEY")) || string.contains("LS0tLS1CRUdJT")

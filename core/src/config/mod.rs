@@ -71,6 +71,7 @@ pub mod engine {
     };
     pub use super::file::link_target;
     pub use super::letter_case::normalize_name;
+    pub use super::list_items::in_order;
     pub use super::lookup::{typed_at, value_at};
     pub use super::manager::{
         Assignment, Candidate, Change, Changes, Class, Conversion, Engine, Field, Flag, Kind, ReportGuard,
@@ -82,6 +83,10 @@ pub mod engine {
     pub use super::report::{Outcome, Renewals, Report, ReportState, Reporter, Rollout, Target};
     pub use super::source::PendingLoad;
     pub use crate::base::duration::{format_duration, parse_duration};
-    pub use crate::base::secrets::{contains_password, contains_pem_key, is_secret_name, may_be_secret};
+    pub use crate::base::escape::{escape, escape_json, shell_option, shell_word};
+    pub use crate::base::secrets::{
+        announces_secret, contains_password, contains_pem_key, is_secret_name, may_be_secret, names_secret,
+        names_webhook,
+    };
     pub use crate::protocol::watch::Staleness;
 }

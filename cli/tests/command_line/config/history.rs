@@ -153,5 +153,8 @@ async fn malformed_values_and_nested_configurations_are_not_changed_silently() {
     shell.config(&["set", "app/eu", "port", "1", "--allow-nested-name"], 0).await;
     assert!(shell.config(&["rollback", "app", "1"], 0).await.err.contains("keys such as eu/port"));
     let forget = shell.config(&["forget", "app/eu", "--allow-nested-name"], 0).await;
-    assert!(forget.err.contains("`config forget app`") && forget.err.contains("`config rollback`"), "{forget:?}");
+    assert!(
+        forget.err.contains("`gocore-etcd config forget app`") && forget.err.contains("`config rollback`"),
+        "{forget:?}"
+    );
 }

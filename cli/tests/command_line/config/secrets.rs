@@ -88,6 +88,14 @@ async fn a_difference_shows_no_unchanged_string_and_no_changed_one_with_the_name
         "app.yaml: |\n  port: 1\n  password: hush\n",
         r#"redis.conf: "port 1\nrequirepass hush""#,
         r#"blob: '{"password": "hush", "port": 1}'"#,
+        "headers: ['Authorization: Bearer hush1']",
+        "header: X-Api-Key:hush1",
+        "args: [--password, hush1]",
+        "args: [--auth, 4711]",
+        "command: run --token hush1 --fast",
+        "webhook_url: https://chat.example/hush1",
+        "alerts: {webHooks: [https://chat.example/hush1]}",
+        "url: https://chat.example/api/webhooks/hush1",
         r#"blobs: [' [{"password": "hush", "port": 1}]']"#,
     ]
     .map(|old| (old, old.replace('1', "2"), "<secret, changed>"));
@@ -97,6 +105,9 @@ async fn a_difference_shows_no_unchanged_string_and_no_changed_one_with_the_name
         ("a: [{b: hush, host: old}]", "a: [{b: hush, host: new}]", "new"),
         ("a: [hush1, hush2]", "a: [new, hush1, hush2]", "new"),
         ("a: [hush1, hush2]", "a: [hush2, hush1]", "<moved here>"),
+        ("a: [--password, hush, --port, 1]", "a: [--password, hush, --port, 2]", "1 -> 2"),
+        ("a: [--password, hush1]", "a: [-v, --password, hush2]", "<secret, changed>"),
+        ("a: https://auth.example:1/a", "a: https://auth.example:1/b", "example:1/b"),
         ("password: hush", "a: hush", "<moved here>"),
         ("tokens: [hush1, hush2]", "tokens: [hush2, hush3]", "<secret, changed>"),
         ("{name: auth, db: {port: 1}}", "{name: auth, db: {port: 2}}", "port: 2"),
@@ -137,4 +148,21 @@ async fn a_difference_names_the_place_of_each_change_in_a_list() {
         let places: Vec<_> = out.lines().filter_map(|line| line.strip_prefix("# a")).collect();
         assert!(places == expected && !out.contains("hush"), "{new}: {out}");
     }
+}
+
+#[tokio::test]
+async fn keys_with_a_password_are_hidden_and_stay_distinct() {
+    let (shell, file) = (Shell::open().await, tempfile::NamedTempFile::new().unwrap());
+    let path = file.path().to_str().unwrap();
+    let old = "{a: {'pg://u:hush1@db': 1, 'pg://u:hush2@db': 2}, b: [{'pg://u:hush2@db': 2}], 'pg://u:hush3@db': 3}";
+    fs::write(path, old).unwrap();
+    shell.config(&["import", "app", path], 0).await;
+    fs::write(path, old.replace(": 2", ": 5").replace("hush3", "hush4")).unwrap();
+    shell.client.kv().put(shell.client.key(["config", "app", "c.pg://u:hush5@db"]), "[").await.unwrap();
+    let diff = shell.config(&["diff", "app", path], 1).await;
+    assert!(!format!("{diff:?}").contains("hush"), "{diff:?}");
+    let lines = |start| diff.out.lines().filter(|line| line.starts_with(start) && line.contains("<hidden ")).count();
+    assert!(lines(' ') == 1 && lines('+') == 3 && diff.out.contains(">: 2 -> 5\n"), "{diff:?}");
+    shell.config(&["set", "other", "a.pg://u:hush@db", "1"], 0).await;
+    assert!(!shell.config(&["history", "other"], 0).await.out.contains("hush"));
 }

@@ -1,0 +1,120 @@
+//! Suggested commands work when they are pasted into a shell, and text from elsewhere stays text.
+
+use std::fs::{self, File};
+use std::path::Path;
+
+use gocore_etcd_core::config::Manager;
+use gocore_etcd_tests::Log;
+use serde_json::{Value, json};
+use tokio::process::Command;
+
+use crate::shell::{CommandOutput, Job, Shell};
+
+const NAMES: [&str; 4] = ["-eu", "r&d tools", "it's $HOME", "a\u{1b}\nb"];
+
+async fn paste(shell: &Shell, command: &str) {
+    let directory = Path::new(env!("CARGO_BIN_EXE_gocore-etcd")).parent().unwrap();
+    let path = format!("{}:{}", directory.display(), std::env::var("PATH").unwrap());
+    let mut bash = Command::new("bash");
+    let finished = CommandOutput::of(bash.args(["-c", command]).envs(shell.variables.clone()).env("PATH", path)).await;
+    assert_eq!(finished.code, 0, "{command}: {finished:?}");
+}
+
+fn between<'a>(text: &'a str, start: &str, end: &str) -> &'a str {
+    text.split_once(start).and_then(|(_, rest)| rest.split_once(end)).expect(text).0
+}
+
+#[tokio::test]
+async fn the_commands_that_undo_and_forget_work_for_any_name() {
+    let shell = Shell::open().await;
+    for name in NAMES {
+        let created = shell.config(&["set", "--", name, "pool", "1"], 0).await;
+        let mut waiting = shell.start(&["config", "set", "--min-instances", "1", "--", name, "pool", "2"]);
+        waiting.line().await;
+        Job::signal(waiting.pid(), libc::SIGTERM);
+        paste(&shell, between(&waiting.stderr_line().await, "to undo it: ", "\n")).await;
+        assert_eq!(shell.config(&["get", "--", name], 0).await.out, "pool: 1\n");
+
+        shell.client.kv().put(shell.client.key(["config", name, "eu.a/b"]), "1").await.unwrap();
+        let deleted = shell.config(&["delete", "--", name], 0).await;
+        paste(&shell, between(&deleted.err, "; `", "` undoes this")).await;
+        assert_eq!(shell.config(&["get", "--", name, "pool"], 0).await.out, "1\n");
+
+        paste(&shell, between(&created.err, "; `", "` deletes them")).await;
+        assert_eq!(shell.config(&["history", "--json", "--", name], 0).await.out, "[]\n");
+    }
+}
+
+#[tokio::test]
+async fn the_command_that_resets_a_job_works_for_any_name() {
+    let shell = Shell::open().await;
+    for name in NAMES {
+        let key = shell.client.key([".gocore", "jobs", name]);
+        shell.client.kv().put(key.as_str(), "[").await.unwrap();
+        let error = shell.client.once(name, std::time::Duration::from_secs(60)).await.expect_err("no JSON");
+        paste(&shell, between(&error.to_string(), "; `", "` resets")).await;
+        assert!(shell.client.kv().get(key).await.unwrap().is_none());
+    }
+}
+
+#[tokio::test]
+async fn the_advice_about_a_name_with_a_dot_gives_both_loggers_their_level() {
+    let (shell, directory) = (Shell::open().await, tempfile::tempdir().unwrap());
+    fs::write(directory.path().join("shop.yaml"), "levels: {sql: ERROR, sql.engine: WARNING, r&d: ERROR}").unwrap();
+    let overlay = shell.client.config_source("shop").unwrap();
+    let manager = Manager::new("shop", json!({})).path(directory.path()).overlay(overlay);
+    let levels = async || -> Value { manager.read().await.unwrap()["levels"].clone() };
+    shell.config(&["set", "shop", "levels.sql.engine", "INFO"], 0).await;
+    let mut expected = json!({"sql": "ERROR", "sql.engine": "INFO", "r&d": "ERROR"});
+    for name in ["sql.pool", "r&d.web.access"] {
+        let log = Log::capture("gocore_etcd_core::config=warn");
+        shell.config(&["set", "shop", &format!("levels.{name}"), "DEBUG"], 0).await;
+        assert_eq!(levels().await, levels().await);
+        let [warning] = &log.lines(&["WARN"])[..] else { panic!("{}", log.text()) };
+        paste(&shell, &format!("gocore-etcd config unset shop {}", between(warning, "unset` the path ", ", and")))
+            .await;
+        paste(&shell, &format!("gocore-etcd config set shop {} DEBUG", between(warning, "`config set` ", " ("))).await;
+        expected[name] = "DEBUG".into();
+        assert_eq!(levels().await, expected);
+        assert_eq!(log.lines(&["WARN"]).len(), 1, "{}", log.text());
+    }
+    shell.config(&["unset", "shop", "levels.sql.engine"], 0).await;
+    expected["sql.engine"] = "WARNING".into();
+    assert_eq!(levels().await, expected);
+}
+
+#[tokio::test]
+async fn a_refused_name_with_a_dot_is_shown_with_its_quotes() {
+    let shell = Shell::open().await;
+    shell.config(&["set", "a", "levels.sql", "ERROR"], 0).await;
+    let refused = shell.config(&["set", "a", "levels.sql.engine", "INFO"], 64).await;
+    paste(&shell, &format!("gocore-etcd config set a {} INFO", between(&refused.err, "or write ", " for"))).await;
+    assert_eq!(
+        shell.config(&["get", "a", "--json"], 0).await.json()["levels"],
+        json!({"sql": "ERROR", "sql.engine": "INFO"})
+    );
+
+    shell.config(&["set", "b", "levels.sql.engine", "INFO"], 0).await;
+    let refused = shell.config(&["set", "b", "levels.sql", "ERROR"], 64).await;
+    assert!(refused.err.contains(r#"'levels."sql.engine"'"#), "{refused:?}");
+}
+
+#[tokio::test]
+async fn the_headers_of_a_difference_have_no_control_characters() {
+    let (shell, directory) = (Shell::open().await, tempfile::tempdir().unwrap());
+    let file = directory.path().join("c\nd");
+    fs::write(&file, "a: 1").unwrap();
+    let out = shell.config(&["diff", "a\u{1b}\nb", file.to_str().unwrap()], 1).await.out;
+    assert!(out.starts_with("--- a\\u{1b}\\nb in etcd\n+++ ") && out.contains("/c\\nd\n@@"), "{out}");
+}
+
+#[tokio::test]
+async fn a_byte_order_mark_before_a_value_is_ignored() {
+    let (shell, file) = (Shell::open().await, tempfile::NamedTempFile::new().unwrap());
+    for (input, code) in [("\u{feff}80\r\n", 0), ("\u{feff}", 65)] {
+        fs::write(&file, input).unwrap();
+        let mut set = shell.command(&["config", "set", "app", "port", "--stdin"]);
+        assert_eq!(CommandOutput::of(set.stdin(File::open(&file).unwrap())).await.code, code);
+        assert_eq!(shell.config(&["get", "app"], 0).await.out, "port: 80\n");
+    }
+}
