@@ -1,10 +1,12 @@
 """Settings that the configuration manager refuses: the active ones stay."""
 
 import asyncio
+import logging
 
 import pytest
 
 from gocore_etcd import FileSource, InvalidArgumentError, MalformedError, config
+from gocore_etcd._internal.shared import log
 from support.app_settings import Server, Settings, record_calls, reject_port_zero
 from support.async_adapter import each_api
 
@@ -87,3 +89,32 @@ def test_invalid_arguments_are_refused_by_name(make_manager, client):
         make_manager().write({"ratio": 1.0})
     with pytest.raises(TypeError, match="callable"):
         make_manager().on_change(None)
+
+
+def test_a_refusal_by_pydantic_names_the_first_errors_with_short_paths(tmp_path):
+    pydantic = pytest.importorskip("pydantic")
+
+    class Ports(pydantic.BaseModel):
+        ports: dict[str, list[int]]
+
+    FileSource(tmp_path, "app").save({"ports": {"p" * 5000: ["x"] * 50}})
+    with pytest.raises(MalformedError) as caught:
+        config.Manager("app", Ports, path=tmp_path).read()
+    message = str(caught.value)
+    assert message.count(f"ports.{'p' * 100}….") == 20
+    assert message.endswith("; and 30 more")
+
+
+def test_the_log_escapes_the_text_of_a_validator_and_the_exception_keeps_it(tmp_path, caplog, until):
+    def refuse(_):
+        raise ValueError("fast\x1b[31m\nforged")
+
+    with pytest.raises(MalformedError) as caught:
+        config.Manager("app", {}, path=tmp_path, validate=refuse).read()
+    assert str(caught.value).endswith("fast\x1b[31m\nforged")
+    until(lambda: r"fast\u{1b}[31m\nforged" in caplog.text)
+
+
+def test_a_warning_of_the_package_is_one_line_without_terminal_escapes(caplog):
+    log.emit(logging.WARNING, "%s is ignored", "100%\x1b[31m\nforged")
+    assert r"100%\x1b[31m\nforged is ignored" in caplog.messages

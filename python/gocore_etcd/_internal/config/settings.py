@@ -10,7 +10,7 @@ import functools
 import logging
 from collections.abc import Mapping
 from contextlib import suppress
-from typing import TYPE_CHECKING, Any, Generic, TypeVar
+from typing import TYPE_CHECKING, Any, Final, Generic, TypeVar
 
 from gocore_etcd._errors import invalid
 from gocore_etcd._internal.config.declared import Field, has_fields
@@ -51,6 +51,9 @@ if TYPE_CHECKING:
     from gocore_etcd._internal.config.serialize import Settings
 
 T = TypeVar("T", bound="Settings")
+
+_MAX_ERRORS: Final = 20
+_MAX_KEY_LENGTH: Final = 100
 
 _HIDES_VARIABLE = "%s: the stored value hides the one from the environment: unset it, or pass class_environment=True"
 _FROZEN = "%s: the stored value was derived from the defaults, and no longer follows the other values: unset it"
@@ -373,6 +376,12 @@ def message_has_values(error: BaseException) -> bool:
     return hasattr(error, "error_count")
 
 
+def _shortened(key: object) -> str:
+    """Return a key for the path of an error. Each error below the key repeats it."""
+    text = str(key)
+    return text if len(text) <= _MAX_KEY_LENGTH else text[:_MAX_KEY_LENGTH] + "…"
+
+
 def error_reason(error: BaseException, classes_with_sources: Mapping[Path, type] | None = None) -> str:
     """Return why settings were refused, without their values, which may be secrets."""
 
@@ -380,10 +389,11 @@ def error_reason(error: BaseException, classes_with_sources: Mapping[Path, type]
         path = detail["loc"]
         cls = (classes_with_sources or {}).get(path[:-1]) if detail["type"] == "missing" else None
         hint = f", which the environment variable {name} sets" if cls and (name := variable_of(cls, path[-1])) else ""
-        return f"{'.'.join(map(str, path))}: {detail['msg']}{hint}"
+        return f"{'.'.join(map(_shortened, path))}: {detail['msg']}{hint}"
 
     if message_has_values(error):
         details: Any = error
         errors = details.errors(include_url=False, include_input=False, include_context=False)
-        return "; ".join(map(describe, errors))
+        more = f"; and {len(errors) - _MAX_ERRORS} more" if len(errors) > _MAX_ERRORS else ""
+        return "; ".join(map(describe, errors[:_MAX_ERRORS])) + more
     return str(error) or type(error).__name__
