@@ -24,11 +24,6 @@ pub(crate) async fn run(client: &Client, arguments: Arguments, output: Output) -
     if watch {
         return follow(client, &name, output).await;
     }
-    // This call only validates the name. `Malformed` means that the leader's identity is not UTF-8.
-    client.leader(&name).await.or_else(|error| match error.kind() {
-        ErrorKind::Malformed => Ok(None),
-        _ => Err(error),
-    })?;
     let candidates = client.contenders_of(ContenderKind::Election, Some(&name)).await?;
     contenders::print(ContenderKind::Election, candidates, output)
 }

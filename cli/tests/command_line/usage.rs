@@ -28,7 +28,7 @@ async fn wrong_usage_is_one_line_and_exits_with_64() {
         (&["--user", "me:secret", "locks"], "ETCDCTL_PASSWORD"),
         (&["--user", "me", "locks"], "ETCDCTL_PASSWORD"),
         (&["--cacert", "/missing", "locks"], "tls.ca"),
-        (&["leader", "//"], "key: "),
+        (&["leader", "//"], "name: "),
         (&["register", "api", "a", "10.0.0.1:80", "--check-failures", "3", "--", "true"], "--check <URL>"),
         (&["register", "api", "a", "10.0.0.1:80", "--check", "tcp://127.0.0.1:80/health", "--", "true"], "--check"),
         (&["register", "api", "a/b", "10.0.0.1:80", "--check", &healthy_url, "--", "echo", "started"], "id"),
