@@ -14,10 +14,10 @@ const MAX_NAMED: usize = 20;
 /// What the instances have done with a save.
 #[derive(Serialize)]
 pub(super) struct Verdict {
-    /// Whether at least one has applied it, all others have ended in order, and enough of them run.
+    /// Whether at least one has applied it, all others have exited cleanly, and enough of them run.
     pub(super) applied: bool,
     instances: Vec<Instance>,
-    /// Those that have applied it, and have ended in order since. A program may do that because of the change.
+    /// Those that have applied it, and have exited cleanly since. A program may do that because of the change.
     #[serde(skip)]
     ended_since: Vec<Instance>,
     /// How many run with it, and how many must.

@@ -48,13 +48,13 @@ pub(super) struct WaitFlags {
     ///   silent      it has not answered in time
     ///   superseded  it has skipped this save for a later one
     ///   pending     it had not answered when --rollback-if-refused stopped waiting
-    ///   ended       it has ended in order. That is no failure, unless all have ended (66). It is also named if it
+    ///   ended       it has exited cleanly. That is no failure, unless all have ended (66). It is also named if it
     ///               has applied the change first, and then counts as applied
     ///
     /// A crash shows after up to 17 s, so an instance that crashed just before the save is also reported. Each start of
-    /// a program is another instance. A program with version 0.4 of the library counts as ended instead of vanished. If
-    /// this command has lost its connection meanwhile, as in a restart of etcd, both count as silent. If etcd cannot be
-    /// reached at the end, the exit code is 69. The change stays saved in all these cases, and after Ctrl-C or SIGTERM.
+    /// a program is another instance. If this command has lost its connection meanwhile, as in a restart of etcd, one
+    /// that has ended or vanished counts as silent. If etcd cannot be reached at the end, the exit code is 69. The
+    /// change stays saved in all these cases, and after Ctrl-C or SIGTERM.
     ///
     /// A warning names the stored paths that no instance knows. --json adds `applied` and `instances`.
     #[arg(long, verbatim_doc_comment)]
@@ -80,9 +80,9 @@ pub(super) struct WaitFlags {
     /// Restore what was stored before if an instance refuses, fails or vanishes, and wait for that too; implies --wait
     ///
     /// With --bake, it also restores it if enough instances reported at the save and too few run at the end, unless etcd
-    /// was unavailable meanwhile. The bake ends early once no instance has reported for an unbroken --wait-timeout, so
-    /// raise that for a service that restarts more slowly. A program that dies slowly and in order, or that only answers
-    /// with errors, is not detected.
+    /// was unavailable meanwhile. The bake ends early if all instances stay down for --wait-timeout, so raise that for a
+    /// service that restarts more slowly. A program that exits cleanly but only later, or that only answers with
+    /// errors, is not detected.
     ///
     /// Before it saves, it waits for up to --wait-timeout until the instances have decided on what is stored, so that it
     /// is not blamed for somebody else's change. If an instance has missed a renewal of its lease, it also waits until
