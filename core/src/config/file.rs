@@ -60,7 +60,7 @@ const WRITE_GRACE_PERIOD: Duration = Duration::from_millis(50);
 /// While the system provides no thread or file descriptor, calls fail with a retryable error. A watch reports that
 /// error once, and continues when the shortage has ended.
 ///
-/// The file may contain JSON, and may start with `%YAML 1.2`, which changes no value. A tag that YAML does not define,
+/// The file may start with `%YAML 1.2`, which changes no value. A tag that YAML does not define,
 /// such as `!secret db`, is ignored, and so is a second document after `---`; a warning names the line. So does one
 /// for a no-break or wide space in the indentation or after a colon, which YAML reads as a letter. If a value is
 /// removed, the comments on its lines go too, and comments do not move with the items of a list. A single file that is
@@ -91,7 +91,7 @@ impl FileSource {
     pub fn new(path: impl AsRef<Path>, name: &str) -> Result<Self> {
         let name = name_or_default(name);
         if name.contains(['/', '\0']) {
-            let why = "a file's name cannot contain '/' or NUL: the directory belongs into the path";
+            let why = "a file's name cannot contain '/' or NUL: the directory belongs in the path";
             return Err(Error::invalid("config.file", "name", why));
         }
         let file = path.as_ref().join(format!("{name}.yaml"));
@@ -196,7 +196,11 @@ impl FileState {
             }
             _ => ErrorKind::Unavailable,
         };
-        self.error(op, kind).with_source(error)
+        let mut failure = self.error(op, kind);
+        if error.kind() == io::ErrorKind::NotADirectory {
+            failure = failure.with_detail("give the file's directory as the path, and its name without .yaml");
+        }
+        failure.with_source(error)
     }
 
     fn read(&self) -> Result<Vec<u8>> {

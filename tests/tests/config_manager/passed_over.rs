@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::fs;
 
-use gocore_etcd_core::config::{FileSource, Manager};
+use gocore_etcd_core::config::{FileSource, Manager, Source};
 use gocore_etcd_tests::Log;
 
 type Settings = BTreeMap<String, u32>;
@@ -68,4 +68,11 @@ async fn a_path_that_looks_like_a_file_is_named_once_unless_it_is_a_directory() 
     FileSource::new(directory.path().join("conf.d"), "").expect("a source");
     FileSource::new(directory.path().join("other.json"), "").expect("a source");
     assert_eq!(log.lines(&["WARN"]).len(), 2, "{}", log.text());
+}
+
+#[tokio::test]
+async fn the_error_for_a_file_as_the_path_says_what_to_give_instead() {
+    let file = tempfile::NamedTempFile::new().expect("a file");
+    let error = FileSource::new(file.path(), "").expect("a source").load().await.expect_err("not a directory");
+    assert!(error.to_string().contains("give the file's directory as the path"), "{error}");
 }
