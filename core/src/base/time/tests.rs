@@ -49,6 +49,15 @@ fn suspend_aware_time_includes_the_time_for_which_the_machine_was_suspended() {
     assert!(String::from_utf8_lossy(&output.stdout).contains("1 passed"), "{output:?}");
 }
 
+/// The timers stand still, as they do while the machine is suspended.
+#[tokio::test(start_paused = true)]
+async fn a_sleep_whose_end_has_passed_during_a_suspend_ends_within_a_second() {
+    const SLEEP: Duration = Duration::from_millis(1500);
+    let (began, suspend) = (Instant::now(), async { std::thread::sleep(SLEEP) });
+    futures_util::future::join(sleep_until(SuspendAwareInstant::now().plus(SLEEP)), suspend).await;
+    assert!(began.elapsed() <= Duration::from_millis(1001), "{:?}", began.elapsed());
+}
+
 #[tokio::test]
 async fn sleeping_until_a_past_moment_ends_at_once() {
     sleep_until(SuspendAwareInstant::ZERO).await;

@@ -1,11 +1,13 @@
 //! Whom a client trusts, shown with servers in memory that do what no etcd would.
 
-use std::fs;
+use std::process::Command;
 use std::sync::Arc;
+use std::{env, fs, thread};
 
 use gocore_etcd_tests::{Pki, Server, ServerOptions};
 use p521::ecdsa::signature::hazmat::PrehashSigner;
 use p521::ecdsa::{Signature, SigningKey};
+use rcgen::{BasicConstraints, CertificateParams, CertifiedIssuer, DnType, ExtendedKeyUsagePurpose, IsCa, KeyPair};
 use rustls::crypto::ring::cipher_suite::TLS13_AES_256_GCM_SHA384;
 use rustls::pki_types::alg_id;
 use rustls::sign::{CertifiedKey, SingleCertAndKey};
@@ -76,4 +78,96 @@ fn a_signature_on_p521_with_sha384_is_valid_only_for_its_message() {
     let (public, signature) = (key.verifying_key().to_sec1_bytes(), signature.to_der());
     let is_valid = |message: &[u8]| algorithm.verify_signature(&public, message, signature.as_bytes()).is_ok();
     assert_eq!([is_valid(b"signed"), is_valid(b"another")], [true, false]);
+}
+
+type Authority = CertifiedIssuer<'static, KeyPair>;
+
+fn params(name: &str, is_ca: bool) -> CertificateParams {
+    let mut params = CertificateParams::new(["127.0.0.1".to_owned()]).unwrap();
+    params.distinguished_name.push(DnType::CommonName, name);
+    params.is_ca = if is_ca { IsCa::Ca(BasicConstraints::Unconstrained) } else { IsCa::NoCa };
+    params
+}
+
+fn self_signed(params: CertificateParams) -> Authority {
+    Authority::self_signed(params, KeyPair::generate().unwrap()).unwrap()
+}
+
+/// A server whose certificate `issuer` has signed. It presents both.
+fn signed_by(issuer: &Authority, params: &CertificateParams) -> ServerConfig {
+    let key = KeyPair::generate().unwrap();
+    server(&(params.signed_by(&key, issuer).unwrap().pem() + &issuer.pem()), &key.serialize_pem(), &TLS13)
+}
+
+async fn assert_refused(client: &TlsMaterial, server: ServerConfig, why: &str) {
+    let refused = handshake(client, server).await;
+    assert!(refused.as_ref().is_err_and(|error| error.contains(why)), "{why}: {refused:?}");
+}
+
+#[tokio::test]
+async fn a_certificate_must_be_valid_now_for_a_server_and_signed_with_the_key_of_the_authority() {
+    let (ca, same_name) = (self_signed(params("ca", true)), self_signed(params("ca", true)));
+    let client = client(TlsConfig::new().ca(ca.pem().as_bytes()));
+    let [valid, mut expired, mut for_clients] = [(); 3].map(|()| params("etcd", false));
+    expired.not_after = rcgen::date_time_ymd(2001, 1, 1);
+    for_clients.extended_key_usages = vec![ExtendedKeyUsagePurpose::ClientAuth];
+    assert_eq!(handshake(&client, signed_by(&ca, &valid)).await, Ok(()));
+    assert_refused(&client, signed_by(&ca, &expired), "expired").await;
+    assert_refused(&client, signed_by(&ca, &for_clients), "extended key usage").await;
+    assert_refused(&client, signed_by(&same_name, &valid), "BadSignature").await;
+}
+
+#[tokio::test]
+async fn a_configured_certificate_that_has_signed_itself_expires_too() {
+    let mut expired = params("etcd", true);
+    expired.not_after = rcgen::date_time_ymd(2001, 1, 1);
+    let own = self_signed(expired);
+    let client = client(TlsConfig::new().ca(own.pem().as_bytes()));
+    assert_refused(&client, server(&own.pem(), &own.key().serialize_pem(), &TLS13), "expired").await;
+}
+
+#[tokio::test]
+async fn a_server_may_present_an_intermediate_authority() {
+    let root = self_signed(params("root", true));
+    let intermediate = Authority::signed_by(params("intermediate", true), KeyPair::generate().unwrap(), &root).unwrap();
+    let client = client(TlsConfig::new().ca(root.pem().as_bytes()));
+    assert_eq!(handshake(&client, signed_by(&intermediate, &params("etcd", false))).await, Ok(()));
+}
+
+#[tokio::test]
+async fn a_trusted_server_is_refused_if_it_does_not_speak_http2() {
+    let ca = self_signed(params("ca", true));
+    let mut server = signed_by(&ca, &params("etcd", false));
+    server.alpn_protocols.clear();
+    assert_refused(&client(TlsConfig::new().ca(ca.pem().as_bytes())), server, "HTTP/2").await;
+}
+
+#[tokio::test]
+async fn an_authority_that_was_replaced_in_its_file_is_no_longer_trusted() {
+    let (old, new) = (self_signed(params("old", true)), self_signed(params("new", true)));
+    let (file, etcd) = (tempfile::NamedTempFile::new().unwrap(), params("etcd", false));
+    fs::write(&file, old.pem()).unwrap();
+    let client = client(TlsConfig::new().ca(file.path()));
+    assert_eq!(handshake(&client, signed_by(&old, &etcd)).await, Ok(()));
+    fs::write(&file, new.pem()).unwrap();
+    assert_refused(&client, signed_by(&old, &etcd), "UnknownIssuer").await;
+    assert_eq!(handshake(&client, signed_by(&new, &etcd)).await, Ok(()));
+}
+
+#[tokio::test]
+async fn a_configured_authority_replaces_those_of_the_system() {
+    const SYSTEM_FILE: &str = "GOCORE_ETCD_SYSTEM_FILE";
+    let Some(file) = env::var_os(SYSTEM_FILE) else {
+        // The variables of the system's authorities need a process of their own.
+        let file = tempfile::NamedTempFile::new().unwrap();
+        let mut test = Command::new(env::current_exe().unwrap());
+        test.arg("--exact").arg(thread::current().name().unwrap()).env_remove("SSL_CERT_DIR");
+        let output = test.env("SSL_CERT_FILE", file.path()).env(SYSTEM_FILE, file.path()).output().unwrap();
+        return assert!(String::from_utf8_lossy(&output.stdout).contains("1 passed"), "{output:?}");
+    };
+    let (system, configured) = (self_signed(params("system", true)), self_signed(params("configured", true)));
+    fs::write(file, system.pem()).unwrap();
+    let etcd = || signed_by(&system, &params("etcd", false));
+    assert_eq!(handshake(&client(TlsConfig::new()), etcd()).await, Ok(()));
+    assert_refused(&client(TlsConfig::new().ca(configured.pem().as_bytes())), etcd(), "UnknownIssuer").await;
 }
