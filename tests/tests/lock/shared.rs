@@ -151,6 +151,7 @@ async fn every_foreign_contender_is_a_writer_and_keys_of_longer_names_are_ignore
     for name in ["0", "}", "\u{7f}", "é"] {
         let writer = format!("/go-core/locks/k/{name}");
         put(&etcd, writer.as_str(), "", 0).await;
+        assert!(try_lock(&client, reader()).await.is_none(), "{name}");
         // These keys are newer than the writer's, and sort before, among and after those of the shared contenders.
         for longer in ["1/a", "~/a", "~/~b", "ü/a"] {
             put(&etcd, format!("/go-core/locks/k/{longer}"), "", 0).await;

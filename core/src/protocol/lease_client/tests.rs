@@ -50,6 +50,8 @@ fn a_lease_that_was_read_as_lost_stays_lost_whatever_is_confirmed_later() {
     let now = SuspendAwareInstant::now();
     let lease = Lease::new(7, Ttl(1), now.minus(SECOND), LeasePurpose::LockSession);
     assert!(!lease.is_held());
+    // Another thread has read the clock for its renewal just before the deadline.
+    assert!(!lease.record_renewal(Ttl(10), now.minus(SECOND / 2), now.minus(SECOND / 2)));
     assert!(!lease.record_renewal(Ttl(10), now, now));
     assert!(!lease.is_held() && !lease.is_renewed_on_time());
 }
@@ -71,6 +73,7 @@ fn a_renewal_that_is_confirmed_too_late_does_not_revive() {
     let lease = Lease::new(7, Ttl(10), now, LeasePurpose::LockSession);
     // `is_held` was not called in between, but the lease had expired.
     assert!(!lease.record_renewal(Ttl(10), now.plus(SECOND), now.plus(11 * SECOND)));
+    assert!(!lease.record_renewal(Ttl(10), now.plus(5 * SECOND), now.plus(11 * SECOND)), "nor one that was sent later");
 }
 
 #[test]
