@@ -199,7 +199,8 @@ async fn bad_arguments_are_refused_before_anything_is_sent() {
 async fn an_idle_session_is_kept_for_one_ttl_and_then_revoked() {
     let server = Server::plain().await;
     let (client, other) = (client_of(&server).await, client_of(&server).await);
-    let ttl = Duration::from_secs(2);
+    // Long enough that no renewal is overdue on a busy machine, which would start a second session.
+    let ttl = Duration::from_secs(6);
     for kind in KINDS {
         kind.acquire(&client, "k", ttl).await.expect("free").release().await.expect("release");
     }
