@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use clap::Args;
 use gocore_etcd_core::config::engine::shell_option;
-use gocore_etcd_core::{Client, ClientConfig, ErrorKind, TlsConfig};
+use gocore_etcd_core::{Client, ClientConfig, Error, ErrorKind, TlsConfig};
 use tokio::time::{Instant, sleep, timeout_at};
 
 use crate::failure::{self, CliResult, Failure, print_message};
@@ -86,25 +86,29 @@ impl Settings {
     pub(crate) async fn connect(&self, how: ConnectMode) -> CliResult<Client> {
         let config = self.client_config(self.endpoints()?)?.lazy(matches!(how, ConnectMode::Lazy));
         let ConnectMode::Wait(deadline) = how else { return Ok(Client::connect(config).await?) };
-        let mut last_error = None;
+        let is_outage = |error: &Error| matches!(error.kind(), ErrorKind::Unavailable | ErrorKind::DeadlineExceeded);
+        // The first attempt ends by itself, so that there is a cause also if the deadline is before the dial timeout.
+        let left = deadline.map_or(Duration::MAX, |at| at.saturating_duration_since(Instant::now()));
+        let limit = Duration::from_millis(u64::try_from(left.as_millis() + 1).unwrap_or(u64::MAX));
+        let mut last_error = match Box::pin(Client::connect(config.clone().connect_limit(limit))).await {
+            Err(error) if is_outage(&error) => error,
+            result => return Ok(result?),
+        };
+        if deadline.is_none_or(|at| Instant::now() < at) {
+            print_message(&format!("waiting for etcd: {last_error}"));
+        }
         let tries = Box::pin(async {
             loop {
+                sleep(RETRY_INTERVAL).await;
                 match Client::connect(config.clone()).await {
-                    Err(error) if matches!(error.kind(), ErrorKind::Unavailable | ErrorKind::DeadlineExceeded) => {
-                        if last_error.is_none() {
-                            print_message(&format!("waiting for etcd: {error}"));
-                        }
-                        last_error = Some(error);
-                        sleep(RETRY_INTERVAL).await;
-                    }
+                    Err(error) if is_outage(&error) => last_error = error,
                     result => return Ok(result?),
                 }
             }
         });
         let Some(deadline) = deadline else { return tries.await };
         timeout_at(deadline, tries).await.unwrap_or_else(|_| {
-            let cause = last_error.map_or(String::new(), |error| format!(": {error}"));
-            Err(Failure::new(failure::UNAVAILABLE, format!("etcd has not answered within the timeout{cause}")))
+            Err(Failure::new(failure::UNAVAILABLE, format!("etcd has not answered within the timeout: {last_error}")))
         })
     }
 

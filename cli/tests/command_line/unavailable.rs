@@ -71,6 +71,9 @@ async fn a_timeout_names_the_failure_of_the_endpoint() {
     let queued = async || shell.client.kv().list(shell.client.below(["locks"])).await.unwrap().kvs.get(1).map(drop);
     eventually(WAIT_TIMEOUT, "it waits", queued).await;
     proxy.reset_and_refuse_connections();
+    // This timeout is shorter than the dial timeout.
+    let connecting = shell.run(&["lock", "b", "--wait-for-etcd", "--timeout", "1", "--", "echo", "started"]).await;
+    assert!(connecting.code == EXIT_UNAVAILABLE && connecting.err.contains(&proxy.endpoint()), "{connecting:?}");
     let message = loop {
         let line = job.stderr_line().await;
         if line.contains("was not acquired") {
