@@ -242,5 +242,8 @@ async fn renew(kv_client: &KvClient, id: i64, sent: &AtomicBool) -> Result<i64> 
             None => error.with_detail("no answer"),
         })
     });
-    renewed.map_err(|error| error.with_op(kv_client.op()).with_maybe_applied(sent.load(Ordering::Relaxed)))
+    renewed.map_err(|error| {
+        let error = kv_client.transport().with_known_cause(error);
+        error.with_op(kv_client.op()).with_maybe_applied(sent.load(Ordering::Relaxed))
+    })
 }

@@ -56,7 +56,7 @@ pub(in crate::transport) struct Endpoint {
     has_answered: AtomicBool,
     /// Whether a refused certificate was logged since the endpoint last recovered.
     has_logged_refusal: AtomicBool,
-    /// The cause of the last failed probe.
+    /// The cause of the last failed probe or, until there is one, of a failed connection.
     failure: Mutex<Option<Failure>>,
     removed: CancellationToken,
 }
@@ -147,7 +147,7 @@ impl Endpoint {
         self.shared.health().was_alive_after(self.id, time)
     }
 
-    /// Why the last probe failed; None if it succeeded.
+    /// Why the endpoint does not work; None after a probe has succeeded.
     pub(in crate::transport) fn failure(&self) -> Option<Failure> {
         locked(&self.failure).clone()
     }
@@ -179,6 +179,11 @@ impl Endpoint {
 
     /// As [`report`](Self::report), with the cause for the log.
     pub(in crate::transport) fn report_failure(&self, signal: HealthSignal, cause: &str) {
+        if signal == HealthSignal::Unreachable && !cause.is_empty() {
+            // The endpoint is down at once, and a short timeout may end before the probe.
+            locked(&self.failure)
+                .get_or_insert_with(|| Failure { message: self.describe_failure(cause), is_permanent: false });
+        }
         self.update_health(cause, |health| health.report(self.id, signal, SuspendAwareInstant::now()));
     }
 
