@@ -58,7 +58,9 @@ def prepare(api, client, call, timeout):
     key = client.key("key")
     client.kv.put(key, "old")
     # A view that had loaded before the fault would not ask etcd.
-    if views := {"KvView": partial(client.kv.view, key), "ServiceView": partial(client.service_view, "a")}.get(class_name):
+    if views := {"KvView": partial(client.kv.view, key), "ServiceView": partial(client.service_view, "a")}.get(
+        class_name
+    ):
         return lambda: views().wait_synced(timeout=timeout)
     target = {
         "Client": lambda: client,
@@ -80,7 +82,8 @@ def prepare(api, client, call, timeout):
     held = client.lease(TTL) if name == "close" else None
     values = {
         **dict.fromkeys(["name", "identity", "path", "key"], "a"),
-        **dict.fromkeys(["document", "settings"], {"a": 5}),
+        "document": {"a": 5},
+        "settings": {"a": 5},
         "value": 5 if class_name == "Manager" else "a",
         "ttl": TTL,
         "range": Range.prefix(key),
