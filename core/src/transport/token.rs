@@ -78,8 +78,8 @@ impl Token {
         self.expires_at.is_some_and(|at| at <= SuspendAwareInstant::now())
     }
 
-    /// How long a JWT is still valid by this machine's clock. None for a simple token.
-    fn remaining_lifetime(&self) -> Option<Duration> {
+    /// How long a JWT is still valid by this machine's clock. None after its end, and for a simple token.
+    pub(super) fn remaining_lifetime(&self) -> Option<Duration> {
         let claims = URL_SAFE_NO_PAD.decode(self.header()?.to_str().ok()?.split('.').nth(1)?).ok()?;
         let end: u32 =
             serde_json::from_slice::<serde_json::Value>(&claims).ok()?.get("exp")?.as_u64()?.try_into().ok()?;
@@ -210,9 +210,11 @@ impl Tokens {
         self.refusal.try_lock().is_err()
     }
 
-    /// Plans to replace a token that a member has refused.
+    /// Plans to replace a token that a member has refused, unless it is a JWT that ends sooner.
     pub(super) fn plan_renewal_for_other_members(&self, version: TokenVersion) {
-        self.plan_renewal(version, PARTIAL_TOKEN_LIFETIME);
+        if self.current().remaining_lifetime().is_none_or(|left| left > PARTIAL_TOKEN_LIFETIME) {
+            self.plan_renewal(version, PARTIAL_TOKEN_LIFETIME);
+        }
     }
 
     /// Plans the renewal of a JWT that was not replaced in time for the moment when it expires. Does nothing afterwards.
@@ -227,7 +229,7 @@ impl Tokens {
     /// Plans a renewal at a random time in the second half of `lifetime`, so that a fleet does not log in at once.
     fn plan_renewal(&self, version: TokenVersion, lifetime: Duration) {
         self.plan.send_if_modified(|plan| {
-            let is_new = plan.is_none_or(|(planned, _)| planned != version);
+            let is_new = plan.is_none_or(|(planned, delay)| planned != version || delay > lifetime);
             if is_new {
                 *plan = Some((version, lifetime.mul_f64(0.5 + 0.45 * fastrand::f64())));
             }

@@ -76,7 +76,7 @@ impl Router {
     /// the right key, and is preferred until the next token.
     pub(in crate::transport) fn may_try_jwt_at_issuer(&self, attempt: &Attempt, why: &str) -> bool {
         let token = self.shared.tokens.current();
-        let is_valid = token.is_jwt() && !token.has_expired() && !error_class::is_old_auth_revision(why);
+        let is_valid = token.remaining_lifetime().is_some() && !error_class::is_old_auth_revision(why);
         let refused = attempt.target().filter(|target| target.token == token.version && is_valid);
         let Some((refused, issuer)) = refused.zip(*locked(&self.token_issuer)) else { return false };
         if refused.endpoint.id() == issuer || self.shared.health().state(issuer) != HealthState::Healthy {
