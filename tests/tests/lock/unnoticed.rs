@@ -71,7 +71,7 @@ async fn a_release_ends_the_ownership_as_it_begins_and_reports_a_deleted_key() {
 async fn an_owner_writes_nothing_if_its_key_was_created_again() {
     let server = Server::plain().await;
     let client = client_of(&server).await;
-    without_timers(async {
+    without_timers(Box::pin(async {
         for kind in KINDS {
             let owned = kind.acquire(&client, "k", TTL).await.expect("free");
             let key = recreate_last_key(&client, &server, kind).await;
@@ -82,7 +82,7 @@ async fn an_owner_writes_nothing_if_its_key_was_created_again() {
             assert_eq!(written.expect_err("it is not ours").kind(), ErrorKind::Lost);
             assert_eq!(client.kv().get(key).await.expect("get").expect("there").value, b"another");
         }
-    })
+    }))
     .await;
 }
 
