@@ -191,7 +191,7 @@ impl Error {
 
     /// Sets the key if there is none yet. A key that an inner layer has set is more specific.
     pub(crate) fn with_key_if_missing(self, key: impl AsRef<[u8]>) -> Self {
-        if self.0.key.is_some() { self } else { self.with_key(key) }
+        if self.0.key.is_some() || key.as_ref().is_empty() { self } else { self.with_key(key) }
     }
 
     /// Sets the operation that the user called, instead of the request that failed.
