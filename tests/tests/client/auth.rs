@@ -163,5 +163,5 @@ async fn a_refusal_names_the_byte_order_mark_of_a_password_file() {
         assert_eq!(error.to_string().contains("byte order mark"), password == marked, "{error}");
     }
     server.client().await.user_change_password(auth.user.as_str(), marked).await.expect("changed");
-    connect_with(config).await;
+    drop(connect_with(config).await);
 }

@@ -56,7 +56,7 @@ pub(super) async fn run(world: World) {
         }
         let start = fault_at + random::millis(1..2000);
         calls.spawn(async move {
-            let result = prepare_and_call(&world.client(&name).await, call, start).await;
+            let result = Box::pin(prepare_and_call(&world.client(&name).await, call, start)).await;
             let took = fault_at.elapsed();
             trace!("{name}: {call} has ended with {result:?}");
             if result.is_err() || took > MAX_DELAY {
