@@ -15,12 +15,15 @@ use std::path::PathBuf;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
+use tokio::sync::watch;
+
 use crate::base::blocking;
 use crate::base::client_config::{Address, ClientConfig};
 use crate::base::error::{Error, ErrorKind};
 use crate::base::sync::locked;
 use crate::base::tasks::Tasks;
 use crate::base::time::{Deadline, SuspendAwareInstant};
+use crate::protocol::watch::Watch;
 
 mod fallback;
 mod file;
@@ -72,6 +75,8 @@ struct Ranges {
 #[derive(Debug)]
 struct RangeState {
     newest: Mutex<LatestResponse>,
+    /// When etcd has denied access, unless it has permitted a later request.
+    denied_at: watch::Sender<Option<SuspendAwareInstant>>,
     /// The file with etcd's last response that could be read.
     response_file: Arc<CacheFileWriter>,
     /// The file with what a configuration manager has accepted last.
@@ -146,8 +151,12 @@ impl Directory {
         } else {
             LatestResponse::Nothing
         };
-        let range =
-            RangeState { newest: Mutex::new(newest), response_file: writer(false), accepted_file: writer(true) };
+        let range = RangeState {
+            newest: Mutex::new(newest),
+            denied_at: watch::Sender::new(None),
+            response_file: writer(false),
+            accepted_file: writer(true),
+        };
         Arc::clone(by_prefix.entry(prefix.to_owned()).or_insert(Arc::new(range)))
     }
 
@@ -218,6 +227,10 @@ impl CachedRange {
             *newest = LatestResponse::Received { state: state.clone(), stamp, current_at: stamp.received_at };
         }
         handle.range.writers().for_each(|writer| writer.restore(stamp));
+        handle
+            .range
+            .denied_at
+            .send_if_modified(|denied_at| denied_at.take_if(|at| *at <= stamp.requested_at).is_some());
     }
 
     /// Writes a state to the file, unless that has a newer one. Returns at once.
@@ -232,6 +245,23 @@ impl CachedRange {
         if let Some(handle) = self.0.as_ref().filter(|_| error.kind() == ErrorKind::PermissionDenied) {
             *locked(&handle.range.newest) = LatestResponse::Withheld;
             handle.range.writers().for_each(CacheFileWriter::withhold);
+            handle.range.denied_at.send_replace(Some(SuspendAwareInstant::now()));
+        }
+    }
+
+    /// Waits until a denial has ended that `watch` has not noticed, because it was that of another call. Its next
+    /// snapshot brings the files back. Never returns without a cache.
+    ///
+    /// # Cancel safety
+    /// Safe.
+    pub(crate) fn denial_ended(&self, watch: &Watch) -> impl Future<Output = ()> + Send + use<> {
+        let waiting = self.0.as_ref().map(|handle| (Arc::clone(&handle.range), Box::pin(watch.read_permitted())));
+        async move {
+            let Some((range, read_permitted)) = waiting else { return std::future::pending().await };
+            // Never fails: `range` owns the sender.
+            drop(range.denied_at.subscribe().wait_for(Option::is_some).await);
+            read_permitted.await;
+            range.denied_at.send_replace(None);
         }
     }
 

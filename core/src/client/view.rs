@@ -88,6 +88,11 @@ impl<C> Writer<C> {
         &self.watch
     }
 
+    /// Makes a snapshot the next update.
+    pub(crate) fn add_snapshot(&mut self) {
+        self.watch.add_snapshot();
+    }
+
     /// Changes the content and its staleness together. Readers are blocked meanwhile.
     pub(crate) fn publish(&self, change: impl FnOnce(&mut C)) {
         self.content.send_modify(|content| {

@@ -11,6 +11,7 @@ use crate::base::time::SuspendAwareInstant;
 use crate::client::Client;
 use crate::client::cache::{CacheFallback, CachedRange, LazySnapshot, ResponseStamp};
 use crate::protocol::kv_client::{KeyValue, Snapshot};
+use crate::protocol::watch::Watch;
 
 /// The last known instances of one service. Does not keep the client alive.
 pub(super) struct CachedInstances {
@@ -60,6 +61,11 @@ impl CachedInstances {
     /// See [`CachedRange::clear_if_denied`].
     pub(super) fn clear_if_denied(&self, error: &Error) {
         self.range.clear_if_denied(error);
+    }
+
+    /// See [`CachedRange::denial_ended`].
+    pub(super) fn denial_ended(&self, watch: &Watch) -> impl Future<Output = ()> + Send + use<> {
+        self.range.denial_ended(watch)
     }
 
     pub(super) fn fallback(&self) -> CacheFallback {

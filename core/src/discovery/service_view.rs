@@ -308,7 +308,7 @@ impl ViewTask {
                     None => std::future::pending().await,
                 }
             };
-            let mut is_snapshot = false;
+            let (mut is_snapshot, denial_ended) = (false, self.cache.denial_ended(self.writer.watch()));
             tokio::select! {
                 update = self.writer.next() => {
                     let Some(update) = update else { return };
@@ -324,6 +324,10 @@ impl ViewTask {
                         }
                     }
                     self.updater.update(update, SuspendAwareInstant::now());
+                }
+                () = denial_ended => {
+                    self.writer.add_snapshot();
+                    continue;
                 }
                 () = keep_last_expired => self.updater.refresh_instances(SuspendAwareInstant::now()),
                 cached = fallback.cached_when_overdue() => {

@@ -100,6 +100,28 @@ async fn each_denial_deletes_the_file_of_a_manager_and_ends_without_a_change() {
 }
 
 #[tokio::test]
+async fn files_return_after_a_call_was_denied_while_their_watches_stayed_connected() {
+    let setup = Setup::start().await;
+    let manager = setup.watching_manager().await;
+    let calls = HandlerCalls::of(&manager);
+    let view = setup.client.service_view("api").expect("a view");
+    let _instance =
+        setup.client.register(Descriptor::new("api", "1", "a:1"), 60 * WAIT_TIMEOUT).await.expect("register");
+    view.wait_synced(1).await.expect("synced");
+    setup.put(PORT, "82").await;
+    assert_eq!(calls.next().await, "81 -> 82");
+    setup.until_files(2).await;
+
+    let user = setup.auth.user.as_str();
+    setup.operator.auth_client().user_revoke_role(user, user).await.expect("revoked");
+    setup.client.config_source("app").expect("a source").load().await.expect_err("denied");
+    setup.client.discover("api").await.expect_err("denied");
+    setup.until_files(0).await;
+    setup.grant_role().await;
+    setup.until_files(2).await;
+}
+
+#[tokio::test]
 async fn a_manager_forgets_a_refused_password_once_it_has_the_new_one() {
     let setup = Setup::start().await;
     let manager = setup.watching_manager().await;

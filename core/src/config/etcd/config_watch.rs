@@ -113,6 +113,7 @@ impl ConfigWatch {
                 let start = || self.source.client.tasks().spawn_with_result(async move { source.is_stored(OP).await });
                 self.deletion_check.result(start).await
             };
+            let denial_ended = self.source.known.cache.denial_ended(&self.watch);
             tokio::select! {
                 biased;
                 () = self.source.client.tasks().closing() => return Err(self.source.client.tasks().closed_error(OP)),
@@ -136,6 +137,7 @@ impl ConfigWatch {
                         self.source.record_read(stored, self.watch.snapshot_requested_at());
                     }
                 }
+                () = denial_ended => self.watch.add_snapshot(),
                 cached = self.fallback.cached_when_overdue() => {
                     let Cached { snapshot, age } = cached;
                     self.watch.staleness().start_from_cache(age);

@@ -17,10 +17,14 @@ use super::{Delivery, ResyncCause, Update, Watches, stream};
 use crate::base::error::{Result, printable};
 use crate::base::monitoring::{StatusEntryKind, StatusGuard};
 use crate::base::tasks::PendingRead;
-use crate::base::time::SuspendAwareInstant;
+use crate::base::time::{Backoff, SuspendAwareInstant};
 use crate::protocol::kv_client::Snapshot;
 
 const LOG: &str = "gocore_etcd_core::watch::consumer";
+
+/// The pause between two reads that ask whether a denial has ended.
+const MIN_PERMISSION_PAUSE: Duration = Duration::from_secs(1);
+const MAX_PERMISSION_PAUSE: Duration = Duration::from_secs(5);
 
 /// One watch. Dropping it cancels the watch.
 #[derive(Debug)]
@@ -243,8 +247,29 @@ impl Watch {
     }
 
     /// Makes a snapshot the next update. The changes after it follow.
-    pub(super) fn add_snapshot(&mut self) {
+    pub(crate) fn add_snapshot(&mut self) {
         (self.has_gap, self.is_recovering) = (true, true);
+    }
+
+    /// Waits until etcd permits a read of the range. etcd checks a watch only at its creation, so one that is current
+    /// shows nothing about that. Any other watch reads by itself, and this sends nothing meanwhile.
+    ///
+    /// # Cancel safety
+    /// Safe.
+    pub(crate) fn read_permitted(&self) -> impl Future<Output = ()> + Send + use<> {
+        let (watches, target) = (self.watches.clone(), self.target.clone());
+        async move {
+            let mut backoff = Backoff::new(MIN_PERMISSION_PAUSE, MAX_PERMISSION_PAUSE);
+            loop {
+                backoff.pause().await;
+                if target.staleness.is_current() {
+                    match watches.0.kv_client.store_revision(target.range()).await {
+                        Ok(_) => return,
+                        Err(error) => tracing::debug!(target: LOG, %error, "a watched range cannot be read yet"),
+                    }
+                }
+            }
+        }
     }
 
     /// Whether the next update may be a snapshot. It may have been read long ago.
