@@ -156,19 +156,22 @@ impl<'a> Level<'a> {
             {
                 return map.entries.iter().for_each(|(rest, value)| self.add(&format!("{key}.{rest}"), value, out));
             }
+            _ if self.has_dotted_keys_under(key) && self.is_left_over(key, value) => return,
             _ => (key, value.clone()),
         };
         let entries = [(key.to_owned(), value)].into();
         merge_into(out, RawMap { entries, is_from_dotted_key: true, ..RawMap::default() });
     }
 
-    /// Whether this is what `unset` leaves of a name with a dot: a map without values, beside longer names.
+    /// Whether this is what `unset` leaves of a name with a dot: a map without values, beside longer names or
+    /// in place of a name whose parts the document has nested.
     fn is_left_over(&self, key: &str, value: &RawValue) -> bool {
         fn has_no_values(value: &RawValue) -> bool {
             value.entries().is_some_and(|entries| entries.values().all(has_no_values))
         }
         has_no_values(value)
             && (self.has_dotted_keys_under(key)
+                || !self.document.entries.contains_key(key)
                 || dotted_under(&self.document.entries, key.to_owned()).next().is_some())
     }
 

@@ -76,6 +76,10 @@ fn a_value_reaches_the_lower_one_with_its_path_beside_a_shorter_name() {
         // What `unset` leaves.
         ("{a: x, a.b: x}", "{a: {}}", "{a: x, a.b: x}"),
         ("{a: x}", "{a: {b: {}}, a.b.c: 1}", "{a: x, a.b.c: 1}"),
+        ("{a.b: x}", "{a: {}}", "{a.b: x}"),
+        ("{a.b.c: x}", "{a: {b: {}}}", "{a.b.c: x}"),
+        ("{a.b: 5}", "{a: {b: {}}}", "{a.b: 5}"),
+        ("{a.b: x}", "{a: {c: {}}}", "{a.b: x, a.c: {}}"),
         ("{a: x}", "{a: {}}", "{a: {}}"),
     ] {
         assert_merged(&[lower, upper], expected);
