@@ -27,7 +27,7 @@ const LAYERS: &[(&str, &str)] = &[
     (
         "transport",
         "https timing wire < http2 < error_class server_features token < identity < endpoints < routing < handle \
-          < unary < streams < upkeep < connect",
+          < known_cause < unary < streams < upkeep < connect",
     ),
 ];
 
