@@ -8,7 +8,7 @@ use std::sync::Mutex;
 use std::time::Duration;
 
 use clap::Args;
-use gocore_etcd_core::config::engine::shell_option;
+use gocore_etcd_core::config::engine::{shell_option, with_connect_limit};
 use gocore_etcd_core::{Client, ClientConfig, Error, ErrorKind, TlsConfig};
 use tokio::time::{Instant, sleep, timeout_at};
 
@@ -90,7 +90,7 @@ impl Settings {
         // The first attempt ends by itself, so that there is a cause also if the deadline is before the dial timeout.
         let left = deadline.map_or(Duration::MAX, |at| at.saturating_duration_since(Instant::now()));
         let limit = Duration::from_millis(u64::try_from(left.as_millis() + 1).unwrap_or(u64::MAX));
-        let mut last_error = match Box::pin(Client::connect(config.clone().connect_limit(limit))).await {
+        let mut last_error = match Box::pin(Client::connect(with_connect_limit(config.clone(), limit))).await {
             Err(error) if is_outage(&error) => error,
             result => return Ok(result?),
         };

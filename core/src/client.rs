@@ -28,6 +28,7 @@ use crate::transport::Transport;
 
 pub(crate) mod cache;
 mod client_status;
+pub(crate) mod own_timeouts;
 pub(crate) mod publication;
 pub(crate) mod view;
 
@@ -252,13 +253,6 @@ impl Client {
         let error = Error::new(ErrorKind::DeadlineExceeded, "client.close").with_retryable(false);
         let error = error.with_detail("etcd was unavailable: keys that could not be deleted expire with their TTL");
         Err(self.0.transport.with_known_cause(error))
-    }
-
-    /// Adds why etcd is unavailable to a message of the program gocore-etcd, if the client knows that.
-    #[doc(hidden)]
-    pub fn with_known_cause(&self, message: &str) -> String {
-        let cause = self.0.transport.known_cause_beyond(message);
-        cause.map_or_else(|| message.to_owned(), |cause| format!("{message}: {cause}"))
     }
 
     /// Prepares for closing within `limit`: half of the time is for running work, except that of the caller.

@@ -3,7 +3,7 @@
 use std::io::{self, IsTerminal, Write};
 use std::time::Duration;
 
-use gocore_etcd_core::config::engine::{Renewals, Report, ReportWatch, Reports};
+use gocore_etcd_core::config::engine::{Renewals, Report, ReportWatch, Reports, with_known_cause};
 use gocore_etcd_core::{Client, EtcdSource};
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, timeout};
@@ -34,7 +34,7 @@ pub(super) struct LiveReports<'a> {
 }
 
 fn no_reports(client: &Client) -> Failure {
-    Failure::new(failure::UNAVAILABLE, client.with_known_cause("etcd does not send the reports; nothing was changed"))
+    Failure::new(failure::UNAVAILABLE, with_known_cause(client, "etcd does not send the reports; nothing was changed"))
 }
 
 impl<'a> LiveReports<'a> {

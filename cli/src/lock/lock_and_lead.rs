@@ -5,6 +5,7 @@ use std::process::ExitCode;
 use std::time::Duration;
 
 use clap::Args;
+use gocore_etcd_core::config::engine::with_known_cause;
 use gocore_etcd_core::lock_like::LockLike;
 use gocore_etcd_core::{Client, ErrorKind, Lock, LockOptions, LossReason};
 use tokio::time::{Instant, sleep, timeout, timeout_at};
@@ -180,7 +181,7 @@ impl LockArguments {
             Err(_) if is_available(client).await => Err(taken(format!(", even after {max_wait:?}"))),
             Err(_) => {
                 let why = format!("the lock {name} was not acquired within {max_wait:?}: etcd does not answer");
-                Err(Failure::new(failure::UNAVAILABLE, client.with_known_cause(&why)))
+                Err(Failure::new(failure::UNAVAILABLE, with_known_cause(client, &why)))
             }
         }
     }

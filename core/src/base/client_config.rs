@@ -170,15 +170,6 @@ impl ClientConfig {
         self
     }
 
-    /// Ends connecting after `limit` if that is shorter than the dial timeout, which later connections keep. For the
-    /// program gocore-etcd, whose own timeout would end the call without its cause.
-    #[doc(hidden)]
-    #[must_use]
-    pub fn connect_limit(mut self, limit: Duration) -> Self {
-        self.connect_limit = limit;
-        self
-    }
-
     /// How long a single request may take, retries included, when the caller sets no timeout. Default: 8 s. etcd itself
     /// times out after 7 s and then reports exactly what happened; a shorter timeout hides that response.
     pub fn request_timeout(mut self, timeout: Duration) -> Self {
