@@ -210,6 +210,17 @@ impl Job {
         line
     }
 
+    /// The next message with this text. Others may come first, such as that etcd has stalled.
+    pub(crate) async fn stderr_line_with(&mut self, text: &str) -> String {
+        loop {
+            let line = self.stderr_line().await;
+            assert!(!line.is_empty(), "it has ended without {text:?}");
+            if line.contains(text) {
+                return line;
+            }
+        }
+    }
+
     /// Waits until no process is left that could still print something, and returns the rest of the output.
     pub(crate) async fn remaining_output(&mut self) -> String {
         let mut rest = String::new();

@@ -295,7 +295,8 @@ async fn a_start_with_the_last_accepted_configuration_reports_the_refusal() {
 async fn a_missing_permission_gives_one_warning_and_delays_nothing() {
     let server = Server::with_restricted_user().await;
     server.grant_permission(Permission::read_write("/go-core/config/app/").with_prefix()).await;
-    let log = Log::capture("warn,gocore_etcd_core::registry=debug");
+    // The transport warns if etcd stalls.
+    let log = Log::capture("warn,gocore_etcd_core::transport::endpoint=off,gocore_etcd_core::registry=debug");
     let client = client_of_user(&server).await;
     let source = source(&client);
     save_port(&source, 80).await;

@@ -27,7 +27,7 @@ async fn a_change_is_undone_if_enough_instances_ran_before_it_and_too_few_do_now
         shell.until_reports("app", 2).await;
         let mut set = start_set(&shell, &[&GUARDED[..], &["--min-instances", min_instances]].concat()).await;
         if min_instances == "3" {
-            while !set.stderr_line().await.contains("warning: only 2 of 3 instances") {}
+            set.stderr_line_with("warning: only 2 of 3 instances").await;
         }
         drop(ending);
         assert_exit(&mut set, code, message).await;

@@ -32,7 +32,7 @@ async fn the_commands_that_undo_and_forget_work_for_any_name() {
         let mut waiting = shell.start(&["config", "set", "--min-instances", "1", "--", name, "pool", "2"]);
         waiting.line().await;
         Job::signal(waiting.pid(), libc::SIGTERM);
-        paste(&shell, between(&waiting.stderr_line().await, "to undo it: ", "\n")).await;
+        paste(&shell, between(&waiting.stderr_line_with("stays saved").await, "to undo it: ", "\n")).await;
         assert_eq!(shell.config(&["get", "--", name], 0).await.out, "pool: 1\n");
 
         shell.client.kv().put(shell.client.key(["config", name, "eu.a/b"]), "1").await.unwrap();

@@ -229,7 +229,7 @@ async fn a_signal_ends_the_wait_with_the_command_that_undoes_the_change() {
         let mut set = shell.start(&[&set[..], &["--endpoints", &endpoint, "--prefix", &prefix], flags].concat());
         set.line().await;
         Job::signal(set.pid(), signal);
-        let message = set.stderr_line().await;
+        let message = set.stderr_line_with("stays saved").await;
         let (_, undo) = message.trim().split_once("stays saved; to undo it: gocore-etcd ").expect(&message);
         assert!(undo.contains(&endpoint) && undo.contains(&prefix), "{undo}");
         assert_eq!(shell.config(&["get", "app"], 0).await.out, "limit: 6\n");
