@@ -17,7 +17,7 @@ impl Transport {
         }
         let Some(failures) = self.known_cause_beyond(&error.to_string()) else { return error };
         let cause = match error.source_message() {
-            None => format!("etcd is unavailable: {failures}"),
+            None => format!("etcd cannot be reached: {failures}"),
             Some(first) => match first.strip_prefix(NOT_TAKEN) {
                 Some(others) => format!("etcd is unavailable: {failures}; {others}"),
                 None => format!("{first}; {failures}"),

@@ -57,6 +57,9 @@ async fn a_server_with_a_trusted_certificate_is_refused_without_its_key() {
 
 #[tokio::test]
 async fn a_server_with_a_trusted_certificate_on_p521_is_refused_without_its_key() {
+    // A process has one subscriber. The tests of `bridge` need theirs, and a server would otherwise install its own.
+    #[cfg(feature = "bridge")]
+    crate::bridge::Log::new(crate::bridge::LogLevel::Error).listen(|| {});
     let generated_by_etcd = async || {
         let etcd = Server::start(ServerOptions::new().auto_tls()).await;
         let cert = etcd.auto_tls_certificate();
