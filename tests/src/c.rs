@@ -11,7 +11,6 @@ use anyhow::{Context, Result};
 use crate::binary::workspace;
 use crate::build_cache::build_if_changed;
 use crate::cargo::output_of;
-use crate::skip;
 
 /// The warning flags with which the headers must compile.
 pub const STRICT: [&str; 4] = ["-Wall", "-Wextra", "-pedantic", "-Werror"];
@@ -24,13 +23,11 @@ pub fn compiler(program: &str, standard: &str) -> Command {
 }
 
 /// The compiler command with which the tests build `source`. It is C if its name ends in `.c`, otherwise C++.
-fn compiler_for(source: &Path) -> Command {
+pub fn compiler_for(source: &Path) -> Command {
     // The GNU standards also provide POSIX functions such as usleep.
     let is_c = source.extension().is_some_and(|extension| extension == "c");
     let mut compiler = if is_c { compiler("gcc", "gnu11") } else { compiler("g++", "gnu++17") };
-    // With optimisation, gcc finds more to warn of in the headers, but needs almost twice as long.
-    let optimisation = if skip::runs_slow_tests() { ["-g", "-O1"] } else { ["-g1", "-O0"] };
-    compiler.args(optimisation).arg("-pthread");
+    compiler.args(["-g1", "-O0", "-pthread"]);
     compiler
 }
 

@@ -13,7 +13,7 @@ use std::path::PathBuf;
 
 use gocore_etcd_tests::Server;
 
-use crate::fixtures::{compile_with, root, run, write_source};
+use crate::fixtures::{compile, root, run, write_source};
 use crate::header::header;
 use crate::parse::{Function, Header, TypedName};
 
@@ -443,6 +443,6 @@ pub(crate) fn source() -> PathBuf {
 #[tokio::test]
 async fn each_function_refuses_each_invalid_argument_by_name() {
     let server = Server::plain().await;
-    let program = compile_with(&source().to_string_lossy(), &["-O0"]);
+    let program = compile(&source().to_string_lossy());
     run(program, vec![server.endpoint()]).await;
 }

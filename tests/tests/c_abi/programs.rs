@@ -322,7 +322,7 @@ fn compile_mixed(source: &str, args: &[&str]) -> PathBuf {
     let source_file = programs.join(source);
     let first = program_path(&source_file, &"object");
     let mut compiler = compiler("g++", "c++17");
-    compiler.args(args).args(["-O1", "-fno-inline", "-pthread", "-c"]).arg(&source_file);
+    compiler.args(args).args(["-fno-inline", "-pthread", "-c"]).arg(&source_file);
     compile_if_changed(compiler, &first, &[&source_file]).unwrap_or_else(|why| panic!("{why:#}"));
     compile_with(source, &["-fno-inline", &first.to_string_lossy()])
 }
