@@ -53,10 +53,12 @@ def test_a_read_without_a_quorum_says_so(etcd_cluster, until):
 
 
 @each_api
-def test_the_result_of_a_job_and_a_guarded_put_wait_for_as_long_as_the_caller_says(impatient, etcd):
+def test_the_result_of_a_job_and_a_guarded_put_wait_for_as_long_as_the_caller_says(impatient, etcd, until):
     finished, failed = (impatient.once(name, due=1e9, ttl=600) for name in ["a", "b"])
     lock, leadership = impatient.lock("lock", ttl=600), impatient.campaign("leader", "me", ttl=600)
     etcd.stop()
+    # A write on the old connection would fail at once, as one that may have been applied.
+    until(lambda: knows_of_the_outage(impatient))
     with pytest.raises(DeadlineExceededError):
         lock.put("short", "v", timeout=0.5)
     with lock, leadership, ThreadPoolExecutor() as pool:
