@@ -5,6 +5,7 @@ mod backup;
 mod flags;
 mod membership;
 mod options;
+mod stalls;
 
 use std::fs::{self, OpenOptions};
 use std::io;
@@ -233,11 +234,6 @@ impl Server {
 
     async fn metrics_within(&self, timeout: Duration) -> io::Result<Metrics> {
         Ok(Metrics::parse(&http::get(self.ports.metrics.number(), "/metrics", timeout).await?))
-    }
-
-    /// Whether the server is healthy. A frozen server is not.
-    pub async fn is_healthy(&self) -> bool {
-        http::get(self.ports.metrics.number(), "/health", HEALTH_TIMEOUT).await.is_ok()
     }
 
     /// Sends SIGSTOP. The server keeps its connections and the kernel accepts new ones, but nothing is answered.

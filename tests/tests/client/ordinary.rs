@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use gocore_etcd_core::{ClientConfig, Descriptor, TlsConfig};
 use gocore_etcd_tests::{Auth, Pki, Server, ServerOptions, eventually, needs_etcd, not_checked};
-use tokio::time::{Instant, sleep};
+use tokio::time::sleep;
 
 use crate::fixtures::{WAIT_TIMEOUT, as_user, connect_with};
 
@@ -35,11 +35,8 @@ async fn assert_quiet(options: ServerOptions, tls: Option<TlsConfig>) {
         view.wait_synced(2).await?;
         service.close().await.and(idle.close().await)
     };
-    let mut has_stalled = false;
-    tokio::select! {
-        ended = Box::pin(program) => ended.expect("etcd is healthy"),
-        () = notice_stalls(&server, &mut has_stalled) => {}
-    }
+    let (ended, has_stalled) = server.measure_stalls(MAX_STALL, Box::pin(program)).await;
+    ended.expect("etcd is healthy");
     let are_all_ended = async || {
         let metrics = server.metrics().await;
         (metrics.sum("grpc_server_started_total") == metrics.sum("grpc_server_handled_total")).then_some(metrics)
@@ -57,14 +54,6 @@ async fn assert_quiet(options: ServerOptions, tls: Option<TlsConfig>) {
         return not_checked("that a healthy client is quiet", "the machine has stalled, so etcd was not healthy");
     }
     assert_eq!(noise, (vec![], vec![]));
-}
-
-async fn notice_stalls(server: &Server, has_stalled: &mut bool) {
-    loop {
-        let started = Instant::now();
-        sleep(MAX_STALL / 8).await;
-        *has_stalled |= !server.is_healthy().await || started.elapsed() > MAX_STALL;
-    }
 }
 
 #[tokio::test]

@@ -297,27 +297,31 @@ async fn a_missing_permission_gives_one_warning_and_delays_nothing() {
     server.grant_permission(Permission::read_write("/go-core/config/app/").with_prefix()).await;
     // The transport warns if etcd stalls.
     let log = Log::capture("warn,gocore_etcd_core::transport::endpoint=off,gocore_etcd_core::registry=debug");
-    let client = client_of_user(&server).await;
-    let source = source(&client);
-    save_port(&source, 80).await;
-    let manager = watching(reporting(&client)).await;
-    let calls = HandlerCalls::of(&manager);
-    for port in 81..84 {
-        save_port(&source, port).await;
-        assert_eq!(calls.next().await, format!("{} -> {port}", port - 1));
-    }
-    eventually(WAIT_TIMEOUT, "tried again", async || log.lines(&["DEBUG", "permission denied"]).pop()).await;
-    let warnings = log.lines(&["WARN"]);
-    assert!(
-        matches!(&*warnings, [only] if only.contains(&format!("readwrite on the prefix {PREFIX}"))),
-        "{warnings:?}"
-    );
-    assert!(manager.last_error().is_none());
-    let denied = Reports(&source).list().await.expect_err("denied").to_string();
-    assert!(denied.contains(&format!("read on the prefix {PREFIX}")), "{denied}");
+    let test = async || {
+        let client = client_of_user(&server).await;
+        let source = source(&client);
+        save_port(&source, 80).await;
+        let manager = watching(reporting(&client)).await;
+        let calls = HandlerCalls::of(&manager);
+        for port in 81..84 {
+            save_port(&source, port).await;
+            assert_eq!(calls.next().await, format!("{} -> {port}", port - 1));
+        }
+        eventually(WAIT_TIMEOUT, "tried again", async || log.lines(&["DEBUG", "permission denied"]).pop()).await;
+        let warnings = log.lines(&["WARN"]);
+        assert!(
+            matches!(&*warnings, [only] if only.contains(&format!("readwrite on the prefix {PREFIX}"))),
+            "{warnings:?}"
+        );
+        assert!(manager.last_error().is_none());
+        let denied = Reports(&source).list().await.expect_err("denied").to_string();
+        assert!(denied.contains(&format!("read on the prefix {PREFIX}")), "{denied}");
 
-    server.grant_permission(Permission::read_write(PREFIX).with_prefix()).await;
-    assert_eq!(report(&source, 0, Applied).await.digest, Reports(&source).target(0).await.expect("target").digest);
+        server.grant_permission(Permission::read_write(PREFIX).with_prefix()).await;
+        assert_eq!(report(&source, 0, Applied).await.digest, Reports(&source).target(0).await.expect("target").digest);
+    };
+    // After a timeout, the next denial is a new error, with a warning of its own.
+    server.check_unless_stalled("one warning for a denied report", test).await;
 }
 
 #[tokio::test]

@@ -107,28 +107,31 @@ async fn try_lock_of_a_held_lock_costs_one_request_and_no_proposal_and_of_a_free
 async fn a_waiter_costs_nothing_and_a_hand_over_one_delete_and_one_read_however_many_wait() {
     const WAITERS: u64 = 8;
     let server = MeteredServer::start().await;
-    let client = warm_client(&server).await;
-    let held = client.lock("k", TTL).await.expect("lock");
-    let (owner_sender, mut new_owners) = tokio::sync::mpsc::channel(16);
-    for n in 0..WAITERS {
-        let (client, owner_sender) = (client.clone(), owner_sender.clone());
-        tokio::spawn(async move { owner_sender.send(client.lock("k", TTL).await).await });
-        // Each waiter watches its predecessor. The owner's key and the session record are watched too.
-        let watched = n + 3;
-        let watching = async || (server.metrics().await.watchers() >= watched).then_some(());
-        eventually(WAIT_TIMEOUT, "the waiter watches", watching).await;
-    }
-    // A fixed sleep, because nothing may happen.
-    let cost = cost_with_timers(&server, async || tokio::time::sleep(Duration::from_millis(300)).await);
-    assert_eq!(cost.await, (0, 0), "no client sends anything while waiting");
+    let test = async || {
+        let client = warm_client(&server).await;
+        let held = client.lock("k", TTL).await.expect("lock");
+        let (owner_sender, mut new_owners) = tokio::sync::mpsc::channel(16);
+        for n in 0..WAITERS {
+            let (client, owner_sender) = (client.clone(), owner_sender.clone());
+            tokio::spawn(async move { owner_sender.send(client.lock("k", TTL).await).await });
+            // Each waiter watches its predecessor. The owner's key and the session record are watched too.
+            let watched = n + 3;
+            let watching = async || (server.metrics().await.watchers() >= watched).then_some(());
+            eventually(WAIT_TIMEOUT, "the waiter watches", watching).await;
+        }
+        // A fixed sleep, because nothing may happen.
+        let cost = cost_with_timers(&server, async || tokio::time::sleep(Duration::from_millis(300)).await);
+        assert_eq!(cost.await, (0, 0), "no client sends anything while waiting");
 
-    let mut owner = held;
-    let cost = cost_of(&server, async || {
-        owner.unlock().await.expect("unlock");
-        owner = new_owners.recv().await.expect("one is woken").expect("lock");
-        assert!(owner.is_held() && new_owners.is_empty());
-    });
-    assert_eq!(cost.await, (2, 1), "the delete, and one read by one waiter");
+        let mut owner = held;
+        let cost = cost_of(&server, async || {
+            owner.unlock().await.expect("unlock");
+            owner = new_owners.recv().await.expect("one is woken").expect("lock");
+            assert!(owner.is_held() && new_owners.is_empty());
+        });
+        assert_eq!(cost.await, (2, 1), "the delete, and one read by one waiter");
+    };
+    server.etcd.check_unless_stalled("that waiters are quiet", test).await;
 }
 
 #[tokio::test]
@@ -191,35 +194,38 @@ async fn an_observer_costs_one_read_and_one_watch_and_each_change_one_message() 
 async fn a_hundred_candidates_cost_nothing_while_they_wait_and_one_resignation_wakes_one() {
     const CANDIDATES: u64 = 100;
     let server = MeteredServer::start().await;
-    let client = warm_client(&server).await;
-    let mut leader = client.campaign("k", "leader", TTL).await.expect("campaign");
-    let mut candidacy = client.candidacy("k", "next", TTL).expect("candidacy");
-    while candidacy.changed().await.expect("a state") != (CandidacyState::Waiting { place: Some(1) }) {}
-    let (owner_sender, mut new_owners) = tokio::sync::mpsc::channel(16);
-    for n in 0..CANDIDATES - 1 {
-        let (client, owner_sender) = (client.clone(), owner_sender.clone());
-        tokio::spawn(async move { owner_sender.send(client.campaign("k", &n.to_string(), TTL).await).await });
-    }
-    // Each candidate watches its predecessor. The leader's key and the session record are watched too.
-    let watching = async || (server.metrics().await.watchers() >= CANDIDATES + 2).then_some(());
-    eventually(Duration::from_secs(20), "all wait", watching).await;
-    // A fixed sleep, because nothing may happen.
-    let cost = cost_with_timers(&server, async || tokio::time::sleep(Duration::from_millis(300)).await);
-    assert_eq!(cost.await, (0, 0), "no client sends anything while waiting");
-
-    let cost = cost_of(&server, async || {
-        leader.resign().await.expect("resign");
-        while !candidacy.is_leader() {
-            candidacy.changed().await.expect("a state");
+    let test = async || {
+        let client = warm_client(&server).await;
+        let mut leader = client.campaign("k", "leader", TTL).await.expect("campaign");
+        let mut candidacy = client.candidacy("k", "next", TTL).expect("candidacy");
+        while candidacy.changed().await.expect("a state") != (CandidacyState::Waiting { place: Some(1) }) {}
+        let (owner_sender, mut new_owners) = tokio::sync::mpsc::channel(16);
+        for n in 0..CANDIDATES - 1 {
+            let (client, owner_sender) = (client.clone(), owner_sender.clone());
+            tokio::spawn(async move { owner_sender.send(client.campaign("k", &n.to_string(), TTL).await).await });
         }
-    });
-    assert_eq!(cost.await, (2, 1), "one candidate reads, not all");
-    candidacy.resign().await.expect("resign");
-    leader = new_owners.recv().await.expect("one is woken").expect("leads");
-    let cost = cost_of(&server, async || {
-        leader.resign().await.expect("resign");
+        // Each candidate watches its predecessor. The leader's key and the session record are watched too.
+        let watching = async || (server.metrics().await.watchers() >= CANDIDATES + 2).then_some(());
+        eventually(Duration::from_secs(20), "all wait", watching).await;
+        // A fixed sleep, because nothing may happen.
+        let cost = cost_with_timers(&server, async || tokio::time::sleep(Duration::from_millis(300)).await);
+        assert_eq!(cost.await, (0, 0), "no client sends anything while waiting");
+
+        let cost = cost_of(&server, async || {
+            leader.resign().await.expect("resign");
+            while !candidacy.is_leader() {
+                candidacy.changed().await.expect("a state");
+            }
+        });
+        assert_eq!(cost.await, (2, 1), "one candidate reads, not all");
+        candidacy.resign().await.expect("resign");
         leader = new_owners.recv().await.expect("one is woken").expect("leads");
-        assert!(leader.is_leader() && new_owners.is_empty());
-    });
-    assert_eq!(cost.await, (2, 1), "the delete, and one read by one candidate");
+        let cost = cost_of(&server, async || {
+            leader.resign().await.expect("resign");
+            leader = new_owners.recv().await.expect("one is woken").expect("leads");
+            assert!(leader.is_leader() && new_owners.is_empty());
+        });
+        assert_eq!(cost.await, (2, 1), "the delete, and one read by one candidate");
+    };
+    server.etcd.check_unless_stalled("that waiting candidates are quiet", test).await;
 }

@@ -8,3 +8,4 @@ mod model;
 mod process;
 mod proxy;
 mod server;
+mod stalls;

@@ -18,6 +18,12 @@ async fn stored(shell: &Shell) -> String {
     shell.config(&["get", "app"], 0).await.out
 }
 
+/// After an outage of etcd, a change is not blamed for missing instances, and stays.
+async fn check_without_outage(test: impl AsyncFnOnce()) {
+    // All open shells share this server.
+    Shell::open().await.server.check_unless_stalled("the end of a bake", test).await;
+}
+
 #[tokio::test]
 async fn a_change_is_undone_if_enough_instances_ran_before_it_and_too_few_do_now() {
     let scenario = async |min_instances, code, message, expected| {
@@ -34,11 +40,14 @@ async fn a_change_is_undone_if_enough_instances_ran_before_it_and_too_few_do_now
         assert_eq!(set.line().await, "app: applied by 1 of 2 instances");
         assert_eq!(stored(&shell).await, expected);
     };
-    tokio::join!(
-        scenario("1", 0, "", "limit: 50\n"),
-        scenario("2", 1, "and 1 run with it; it was rolled back", "limit: 5\n"),
-        scenario("3", 1, "--min-instances is 3", "limit: 50\n"),
-    );
+    check_without_outage(async || {
+        tokio::join!(
+            scenario("1", 0, "", "limit: 50\n"),
+            scenario("2", 1, "and 1 run with it; it was rolled back", "limit: 5\n"),
+            scenario("3", 1, "--min-instances is 3", "limit: 50\n"),
+        );
+    })
+    .await;
 }
 
 #[tokio::test]
@@ -64,25 +73,31 @@ async fn a_bake_ends_early_only_to_undo_a_change_after_which_no_instance_has_run
         assert!(ended_at.elapsed() >= Duration::from_secs(8), "the first gap does not count");
         assert_eq!(stored(&shell).await, if is_undone { "limit: 5\n" } else { "limit: 50\n" });
     };
-    tokio::join!(scenario(&["--rollback-if-refused"], true), scenario(&[], false));
+    check_without_outage(async || {
+        tokio::join!(scenario(&["--rollback-if-refused"], true), scenario(&[], false));
+    })
+    .await;
 }
 
 #[tokio::test]
 async fn a_crash_loop_that_ends_in_order_each_time_does_not_run() {
-    let shell = shell_with_limit_5().await;
-    let first = instance(&shell.client, &["app"], 100).await;
-    shell.until_reports("app", 1).await;
-    let mut set = start_set(&shell, &GUARDED).await;
-    drop(first);
-    let crash_loop = async {
-        loop {
-            let _short_lived = instance(&shell.client, &["app"], 100).await;
-            sleep(Duration::from_millis(500)).await;
-        }
+    let test = async || {
+        let shell = shell_with_limit_5().await;
+        let first = instance(&shell.client, &["app"], 100).await;
+        shell.until_reports("app", 1).await;
+        let mut set = start_set(&shell, &GUARDED).await;
+        drop(first);
+        let crash_loop = async {
+            loop {
+                let _short_lived = instance(&shell.client, &["app"], 100).await;
+                sleep(Duration::from_millis(500)).await;
+            }
+        };
+        tokio::select! { () = crash_loop => {}, () = assert_exit(&mut set, 1, "cannot be told from a crash loop") => {} }
+        assert_eq!(set.line().await, "app: applied by 0 of 1 instances");
+        assert_eq!(stored(&shell).await, "limit: 5\n");
     };
-    tokio::select! { () = crash_loop => {}, () = assert_exit(&mut set, 1, "cannot be told from a crash loop") => {} }
-    assert_eq!(set.line().await, "app: applied by 0 of 1 instances");
-    assert_eq!(stored(&shell).await, "limit: 5\n");
+    check_without_outage(test).await;
 }
 
 #[tokio::test]
@@ -101,12 +116,15 @@ async fn a_later_save_stays_and_fails_the_change_only_if_it_has_changed_the_same
         assert_eq!((set.wait().await.unwrap().code(), stored(&shell).await), (Some(code), expected), "{theirs:?}");
     };
     let (set, unrelated) = (&["set", "app", "limit", "6"], &["set", "app", "other", "1"]);
-    tokio::join!(
-        scenario(set, &["rollback", "app"], true, 1),
-        scenario(&["unset", "app", "limit"], set, true, 1),
-        scenario(set, unrelated, true, 0),
-        scenario(set, unrelated, false, 1),
-    );
+    check_without_outage(async || {
+        tokio::join!(
+            scenario(set, &["rollback", "app"], true, 1),
+            scenario(&["unset", "app", "limit"], set, true, 1),
+            scenario(set, unrelated, true, 0),
+            scenario(set, unrelated, false, 1),
+        );
+    })
+    .await;
 }
 
 #[tokio::test]
@@ -158,5 +176,11 @@ async fn a_value_that_fails_the_workers_of_gunicorn_after_a_hup_is_undone_and_a_
         Job::signal(gunicorn.pid() as i32, libc::SIGTERM);
         assert_eq!(gunicorn.wait(4 * WAIT_TIMEOUT).await.success(), code == 0);
     };
-    tokio::join!(scenario("10", 1, "it was rolled back", "limit: 5\n"), scenario("100", 0, "ended: ", "limit: 50\n"));
+    check_without_outage(async || {
+        tokio::join!(
+            scenario("10", 1, "it was rolled back", "limit: 5\n"),
+            scenario("100", 0, "ended: ", "limit: 50\n")
+        );
+    })
+    .await;
 }
