@@ -35,7 +35,11 @@ def commands(program):
     return [ORIGINAL, "-c", source], [sys.executable, "-c", alias + source]
 
 
-def test_calls_return_and_raise_what_those_of_the_original_do():
+def test_calls_return_and_raise_what_those_of_the_original_do(monkeypatch):
+    # gRPC does not apply `no_proxy` to a list of addresses.
+    for variable in ("grpc_proxy", "https_proxy", "http_proxy"):
+        monkeypatch.delenv(variable, raising=False)
+
     def run(command):
         with Etcd() as etcd:
             done = subprocess.run([*command, etcd.endpoint.split(":")[1]], capture_output=True, text=True, timeout=200)
