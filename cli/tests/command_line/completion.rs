@@ -33,7 +33,7 @@ fn shell(name: &'static str) -> Option<impl Fn() -> Command> {
 
 #[tokio::test]
 async fn bash_completes_commands_and_flags_at_each_level() {
-    let bash = shell("bash").expect("bash");
+    let Some(bash) = shell("bash") else { return };
     let script = r#"
         source <(gocore-etcd completion bash)
         COMP_WORDS=(gocore-etcd $0) && COMP_CWORD=$((${#COMP_WORDS[@]} - 1))
