@@ -2,6 +2,7 @@
 //! client then rightly acts as in an outage.
 
 use std::panic::{AssertUnwindSafe, resume_unwind};
+use std::thread;
 use std::time::Duration;
 
 use futures_util::FutureExt;
@@ -36,15 +37,22 @@ impl Server {
         }
     }
 
-    /// Runs `test` with all its assertions. If it fails after a measured stall of a second, `what` is reported as not
-    /// checked.
+    /// Runs `test` with all its assertions. If it fails after a measured stall of a second, it is reported as not
+    /// checked, with its failure. Assert outside of it what must also hold in an outage.
     ///
     /// # Panics
     /// If it fails without such a stall.
-    pub async fn check_unless_stalled(&self, what: &str, test: impl AsyncFnOnce()) {
+    pub async fn check_unless_stalled(&self, test: impl AsyncFnOnce()) {
         match self.measure_stalls(OUTAGE, AssertUnwindSafe(Box::pin(test())).catch_unwind()).await {
             (Ok(()), _) => {}
-            (Err(_), true) => not_checked(what, "etcd has stalled, which is an outage for its clients"),
+            (Err(failure), true) => {
+                let message = failure.downcast_ref::<String>().map(String::as_str).or(failure.downcast_ref().copied());
+                let first_line = message.and_then(|message| message.lines().next()).unwrap_or_default();
+                not_checked(
+                    thread::current().name().unwrap_or("a test"),
+                    &format!("etcd has stalled before `{first_line}`"),
+                );
+            }
             (Err(failure), false) => resume_unwind(failure),
         }
     }

@@ -321,7 +321,7 @@ async fn a_missing_permission_gives_one_warning_and_delays_nothing() {
         assert_eq!(report(&source, 0, Applied).await.digest, Reports(&source).target(0).await.expect("target").digest);
     };
     // After a timeout, the next denial is a new error, with a warning of its own.
-    server.check_unless_stalled("one warning for a denied report", test).await;
+    server.check_unless_stalled(test).await;
 }
 
 #[tokio::test]

@@ -66,21 +66,24 @@ async fn a_new_session_adds_two_requests_and_two_proposals() {
 async fn a_held_lock_costs_a_message_each_third_of_its_ttl_and_nothing_else() {
     const TTL: Duration = Duration::from_secs(6);
     let server = MeteredServer::start().await;
-    let client = server.client().await;
-    let lock = client.lock("k", TTL).await.expect("lock");
-    let watched = async || (server.metrics().await.watchers() == 2).then_some(());
-    eventually(WAIT_TIMEOUT, "its key and its session's record are watched", watched).await;
-    let renewals = async || server.metrics().await.messages_received_on("LeaseKeepAlive");
-    eventually(WAIT_TIMEOUT, "it is renewed", async || (renewals().await > 0).then_some(())).await;
-    let (started, before) = (std::time::Instant::now(), renewals().await);
-    // A fixed sleep, because nothing except renewals may happen.
-    let cost = cost_with_timers(&server, async || tokio::time::sleep(TTL).await);
-    assert_eq!(cost.await, (0, 0));
-    let (messages, elapsed) = (renewals().await - before, started.elapsed());
-    // The renewal interval has a jitter of 10%, and one renewal may fall just inside or outside the measured time.
-    let most = elapsed.div_duration_f64(TTL / 3 * 9 / 10) as u64 + 1;
-    assert!((2..=most).contains(&messages), "{messages} messages in {elapsed:?}");
-    assert!(lock.is_held());
+    let test = async || {
+        let client = server.client().await;
+        let lock = client.lock("k", TTL).await.expect("lock");
+        let watched = async || (server.metrics().await.watchers() == 2).then_some(());
+        eventually(WAIT_TIMEOUT, "its key and its session's record are watched", watched).await;
+        let renewals = async || server.metrics().await.messages_received_on("LeaseKeepAlive");
+        eventually(WAIT_TIMEOUT, "it is renewed", async || (renewals().await > 0).then_some(())).await;
+        let (started, before) = (std::time::Instant::now(), renewals().await);
+        // A fixed sleep, because nothing except renewals may happen.
+        let cost = cost_with_timers(&server, async || tokio::time::sleep(TTL).await);
+        assert_eq!(cost.await, (0, 0));
+        let (messages, elapsed) = (renewals().await - before, started.elapsed());
+        // The renewal interval has a jitter of 10%, and one renewal may fall just inside or outside the measured time.
+        let most = elapsed.div_duration_f64(TTL / 3 * 9 / 10) as u64 + 1;
+        assert!((2..=most).contains(&messages), "{messages} messages in {elapsed:?}");
+        assert!(lock.is_held());
+    };
+    server.etcd.check_unless_stalled(test).await;
 }
 
 #[tokio::test]
@@ -107,6 +110,7 @@ async fn try_lock_of_a_held_lock_costs_one_request_and_no_proposal_and_of_a_free
 async fn a_waiter_costs_nothing_and_a_hand_over_one_delete_and_one_read_however_many_wait() {
     const WAITERS: u64 = 8;
     let server = MeteredServer::start().await;
+    let mut has_one_owner = true;
     let test = async || {
         let client = warm_client(&server).await;
         let held = client.lock("k", TTL).await.expect("lock");
@@ -127,11 +131,12 @@ async fn a_waiter_costs_nothing_and_a_hand_over_one_delete_and_one_read_however_
         let cost = cost_of(&server, async || {
             owner.unlock().await.expect("unlock");
             owner = new_owners.recv().await.expect("one is woken").expect("lock");
-            assert!(owner.is_held() && new_owners.is_empty());
+            has_one_owner = owner.is_held() && new_owners.is_empty();
         });
         assert_eq!(cost.await, (2, 1), "the delete, and one read by one waiter");
     };
-    server.etcd.check_unless_stalled("that waiters are quiet", test).await;
+    server.etcd.check_unless_stalled(test).await;
+    assert!(has_one_owner);
 }
 
 #[tokio::test]
@@ -194,6 +199,7 @@ async fn an_observer_costs_one_read_and_one_watch_and_each_change_one_message() 
 async fn a_hundred_candidates_cost_nothing_while_they_wait_and_one_resignation_wakes_one() {
     const CANDIDATES: u64 = 100;
     let server = MeteredServer::start().await;
+    let mut has_one_owner = true;
     let test = async || {
         let client = warm_client(&server).await;
         let mut leader = client.campaign("k", "leader", TTL).await.expect("campaign");
@@ -223,9 +229,10 @@ async fn a_hundred_candidates_cost_nothing_while_they_wait_and_one_resignation_w
         let cost = cost_of(&server, async || {
             leader.resign().await.expect("resign");
             leader = new_owners.recv().await.expect("one is woken").expect("leads");
-            assert!(leader.is_leader() && new_owners.is_empty());
+            has_one_owner = leader.is_leader() && new_owners.is_empty();
         });
         assert_eq!(cost.await, (2, 1), "the delete, and one read by one candidate");
     };
-    server.etcd.check_unless_stalled("that waiting candidates are quiet", test).await;
+    server.etcd.check_unless_stalled(test).await;
+    assert!(has_one_owner);
 }

@@ -16,18 +16,21 @@ async fn reconnecting_costs_one_request_for_each_session_and_each_owned_or_await
     let lock = client.lock("k", TTL).await.expect("lock");
     let leadership = client.campaign("k", "me", TTL).await.expect("campaign");
     let waiter = tokio::spawn(async move { client.lock("awaited", TTL).await });
-    // The records of two sessions, the keys of three owners, and the waiter's predecessor.
-    server.until_watchers(6).await;
+    let test = async || {
+        // The records of two sessions, the keys of three owners, and the waiter's predecessor.
+        server.until_watchers(6).await;
 
-    let cost = server.measure_with_timers(async || {
-        proxy.drop_connections();
-        server.until_requests_of("Range", 3).await;
-        server.until_requests_of("LeaseTimeToLive", 1).await;
-        // A fixed sleep, because nothing more may happen.
-        tokio::time::sleep(Duration::from_millis(300)).await;
-    });
-    let (mut requests, proposals) = cost.await;
-    requests.retain(|method, _| !matches!(method.as_str(), "Status" | "Watch" | "LeaseKeepAlive"));
-    assert_eq!((requests, proposals), ([("LeaseTimeToLive".to_owned(), 1), ("Range".to_owned(), 3)].into(), 0));
+        let cost = server.measure_with_timers(async || {
+            proxy.drop_connections();
+            server.until_requests_of("Range", 3).await;
+            server.until_requests_of("LeaseTimeToLive", 1).await;
+            // A fixed sleep, because nothing more may happen.
+            tokio::time::sleep(Duration::from_millis(300)).await;
+        });
+        let (mut requests, proposals) = cost.await;
+        requests.retain(|method, _| !matches!(method.as_str(), "Status" | "Watch" | "LeaseKeepAlive"));
+        assert_eq!((requests, proposals), ([("LeaseTimeToLive".to_owned(), 1), ("Range".to_owned(), 3)].into(), 0));
+    };
+    server.etcd.check_unless_stalled(test).await;
     assert!(lock.is_held() && leadership.is_leader() && !waiter.is_finished());
 }

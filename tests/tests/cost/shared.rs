@@ -29,38 +29,41 @@ async fn passing_on_a_permit_wakes_at_most_the_limit_however_many_wait() {
     const LIMIT: u32 = 3;
     const WAITERS: u64 = 40;
     let server = MeteredServer::start().await;
-    let client = warm_client(&server).await;
-    let (sender, mut acquired) = tokio::sync::mpsc::channel(64);
-    for _ in 0..u64::from(LIMIT) + WAITERS {
-        let (client, sender) = (client.clone(), sender.clone());
-        let options = LockOptions::new().limit(LIMIT);
-        tokio::spawn(async move { sender.send(client.lock_with("k", TTL, options).await).await });
-    }
-    let mut holders = Vec::new();
-    for _ in 0..LIMIT {
-        holders.push(acquired.recv().await.expect("a holder").expect("lock"));
-    }
-    holders.sort_by_key(|holder| holder.token());
-    // Each holder's key and the session record (the key under the client's lease) are watched too.
-    let watched = async || (server.metrics().await.watchers() > (WAITERS + 1) * u64::from(LIMIT)).then_some(());
-    eventually(WAIT_TIMEOUT, "all waiters watch", watched).await;
-    // The oldest holder is watched by one waiter, and the newest by LIMIT waiters. A waiter that wakes up but must keep
-    // waiting reads twice.
-    for (index, requests) in [(0, 2), (LIMIT as usize - 1, 2 + 2 * (u64::from(LIMIT) - 1))] {
-        let watchers = server.metrics().await.watchers();
-        let cost = cost_with_timers(&server, async || {
-            without_timers(Box::pin(async {
-                holders.remove(index).unlock().await.expect("unlock");
-                holders.push(acquired.recv().await.expect("the next").expect("lock"));
-            }))
-            .await;
-            server.until_requests(requests).await;
-            server.until_watchers(watchers - u64::from(LIMIT)).await;
-            // A fixed sleep, because nothing more may happen.
-            tokio::time::sleep(Duration::from_millis(300)).await;
-        });
-        assert_eq!(cost.await, (requests, 1), "holder {index}");
-    }
+    let test = async || {
+        let client = warm_client(&server).await;
+        let (sender, mut acquired) = tokio::sync::mpsc::channel(64);
+        for _ in 0..u64::from(LIMIT) + WAITERS {
+            let (client, sender) = (client.clone(), sender.clone());
+            let options = LockOptions::new().limit(LIMIT);
+            tokio::spawn(async move { sender.send(client.lock_with("k", TTL, options).await).await });
+        }
+        let mut holders = Vec::new();
+        for _ in 0..LIMIT {
+            holders.push(acquired.recv().await.expect("a holder").expect("lock"));
+        }
+        holders.sort_by_key(|holder| holder.token());
+        // Each holder's key and the session record (the key under the client's lease) are watched too.
+        let watched = async || (server.metrics().await.watchers() > (WAITERS + 1) * u64::from(LIMIT)).then_some(());
+        eventually(WAIT_TIMEOUT, "all waiters watch", watched).await;
+        // The oldest holder is watched by one waiter, and the newest by LIMIT waiters. A waiter that wakes up but must keep
+        // waiting reads twice.
+        for (index, requests) in [(0, 2), (LIMIT as usize - 1, 2 + 2 * (u64::from(LIMIT) - 1))] {
+            let watchers = server.metrics().await.watchers();
+            let cost = cost_with_timers(&server, async || {
+                without_timers(Box::pin(async {
+                    holders.remove(index).unlock().await.expect("unlock");
+                    holders.push(acquired.recv().await.expect("the next").expect("lock"));
+                }))
+                .await;
+                server.until_requests(requests).await;
+                server.until_watchers(watchers - u64::from(LIMIT)).await;
+                // A fixed sleep, because nothing more may happen.
+                tokio::time::sleep(Duration::from_millis(300)).await;
+            });
+            assert_eq!(cost.await, (requests, 1), "holder {index}");
+        }
+    };
+    server.etcd.check_unless_stalled(test).await;
 }
 
 #[tokio::test]

@@ -29,5 +29,5 @@ async fn a_server_that_responds_within_the_limit_is_no_stall() {
 #[should_panic = "a real fault"]
 async fn a_failure_without_a_stall_fails_the_test() {
     let server = Server::plain().await;
-    without_timers(server.check_unless_stalled("nothing", async || panic!("a real fault"))).await;
+    without_timers(server.check_unless_stalled(async || panic!("a real fault"))).await;
 }

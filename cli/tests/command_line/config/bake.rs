@@ -21,7 +21,7 @@ async fn stored(shell: &Shell) -> String {
 /// After an outage of etcd, a change is not blamed for missing instances, and stays.
 async fn check_without_outage(test: impl AsyncFnOnce()) {
     // All open shells share this server.
-    Shell::open().await.server.check_unless_stalled("the end of a bake", test).await;
+    Shell::open().await.server.check_unless_stalled(test).await;
 }
 
 #[tokio::test]
