@@ -23,7 +23,7 @@ pub fn compiler(program: &str, standard: &str) -> Command {
 }
 
 /// The compiler command with which the tests build `source`. It is C if its name ends in `.c`, otherwise C++.
-pub fn compiler_for(source: &Path) -> Command {
+fn compiler_for(source: &Path) -> Command {
     // The GNU standards also provide POSIX functions such as usleep.
     let is_c = source.extension().is_some_and(|extension| extension == "c");
     let mut compiler = if is_c { compiler("gcc", "gnu11") } else { compiler("g++", "gnu++17") };

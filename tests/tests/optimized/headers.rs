@@ -1,23 +1,29 @@
-//! Some warnings, such as that of a value that may be uninitialized, appear only when the compiler optimizes.
+//! Some warnings appear only when the compiler optimizes, and so do some effects of undefined behaviour.
 
 use std::fs;
+use std::process::Command;
 
-use gocore_etcd_release::paths::workspace;
-use gocore_etcd_tests::c::compiler_for;
+use gocore_etcd_release::paths::{target, workspace};
+use gocore_etcd_tests::c::{Library, built_for_tests};
 use gocore_etcd_tests::cargo::output_of;
-use gocore_etcd_tests::needs;
 use gocore_etcd_tests::skip::skips_long_test;
+use gocore_etcd_tests::{Server, needs};
 
 /// These need another library or C++20.
 const LEFT_OUT: [&str; 4] = ["formats.cpp", "grpc_client.cpp", "grpc_server.cpp", "options.cpp"];
+/// These are also run. They need only an endpoint, and no lease that could expire beside the other builds.
+const RUN: [&str; 4] =
+    ["programs/config_manager.cpp", "programs/config_source.cpp", "programs/settings.cpp", "programs/watch.cpp"];
 
-#[test]
-fn the_examples_and_the_test_programs_compile_without_a_warning_when_optimized() {
+#[tokio::test]
+async fn optimized_programs_compile_without_a_warning_and_work() {
     if skips_long_test("C and C++ with optimization") {
         return;
     }
     needs!(Linux, Cplusplus);
     for folder in ["examples/c", "examples/cpp", "tests/tests/c_abi/programs"] {
+        let out = target().join("optimized").join(folder);
+        let library = Library::linked(&built_for_tests("libgocore_etcd.so"), &out).expect("links");
         let sources: Vec<_> = fs::read_dir(workspace().join(folder))
             .expect(folder)
             .map(|entry| entry.expect(folder).path())
@@ -26,8 +32,15 @@ fn the_examples_and_the_test_programs_compile_without_a_warning_when_optimized()
             .collect();
         assert!(!sources.is_empty(), "{folder}");
         for source in sources {
-            output_of(compiler_for(&source).args(["-O1", "-S", "-o", "/dev/null"]).arg(&source))
-                .unwrap_or_else(|why| panic!("{why:#}"));
+            let product = out.join(source.file_name().expect("a file").to_string_lossy().replace('.', "_"));
+            let is_run = RUN.iter().any(|name| source.ends_with(name));
+            let args = if is_run { ["-O1"].as_slice() } else { &["-O1", "-c"] };
+            library.compile(&source, &product, args).unwrap_or_else(|why| panic!("{why:#}"));
+            if is_run {
+                let server = Server::plain().await;
+                output_of(Command::new("timeout").arg("300").arg(product).arg(server.endpoint()))
+                    .unwrap_or_else(|why| panic!("{why:#}"));
+            }
         }
     }
 }
