@@ -10,14 +10,15 @@ if(NOT EXISTS "${_gocore_etcd_headers}/gocore_etcd.h")
   get_filename_component(_gocore_etcd_headers "${_gocore_etcd_libraries}/@PREFIX@/include" ABSOLUTE)
 endif()
 
+# The targets are global, as those of FetchContent are, which uses a library that was found in their place.
 if(NOT TARGET gocore_etcd::gocore_etcd)
-  add_library(gocore_etcd::gocore_etcd SHARED IMPORTED)
+  add_library(gocore_etcd::gocore_etcd SHARED IMPORTED GLOBAL)
   set_target_properties(gocore_etcd::gocore_etcd PROPERTIES
     IMPORTED_LOCATION "${_gocore_etcd_libraries}/@SHARED@"
     IMPORTED_SONAME "@SONAME@"
     INTERFACE_INCLUDE_DIRECTORIES "${_gocore_etcd_headers}")
 
-  add_library(gocore_etcd::static STATIC IMPORTED)
+  add_library(gocore_etcd::static STATIC IMPORTED GLOBAL)
   set_target_properties(gocore_etcd::static PROPERTIES
     IMPORTED_LOCATION "${_gocore_etcd_libraries}/libgocore_etcd.a"
     INTERFACE_INCLUDE_DIRECTORIES "${_gocore_etcd_headers}"

@@ -130,6 +130,19 @@ fn a_library_that_find_package_has_found_is_used_in_place_of_the_fetched_one() {
 }
 
 #[test]
+fn a_library_that_a_subdirectory_has_found_serves_the_whole_project() {
+    needs!(Program("cmake"));
+    let project = Project::new("add_subdirectory(third_party)");
+    let lines = "find_package(gocore_etcd REQUIRED)\ninclude(FetchContent)\n\
+                 FetchContent_Declare(gocore_etcd URL unused)\nFetchContent_MakeAvailable(gocore_etcd)\n";
+    fs::create_dir(project.path("third_party")).expect("a directory");
+    fs::write(project.path("third_party/CMakeLists.txt"), lines).expect("written");
+    let installed = format!("-DCMAKE_PREFIX_PATH={}", Installation::new().prefix().display());
+    run_successfully(project.configure_with(root(), &[&installed, "-DGOCORE_ETCD_CARGO=false"]));
+    project.build();
+}
+
+#[test]
 fn without_cargo_or_for_another_machine_it_says_to_use_an_archive() {
     needs!(Program("cmake"));
     for (setting, reason) in [
