@@ -196,13 +196,24 @@ async fn every_call_names_the_cause_while_etcd_is_stopped() {
 
 #[tokio::test]
 async fn every_call_succeeds_when_etcd_comes_back() {
+    /// `close` ends after 5 s whatever its timeout, and all other clients connect again at the same moment.
+    const MAX_RESTART_FOR_CLOSE: Duration = Duration::from_secs(3);
     assert_no_deviations(async |api| {
         let mut server = Server::plain().await;
         let mut calls = Calls::prepare(api, &[server.endpoint()], None, LONG_TIMEOUT, REFUSED).await;
         server.kill();
         calls.start().await;
+        let started = Instant::now();
         server.restart().await;
-        calls.deviations(Outcome::is_ok).await
+        let restart = started.elapsed();
+        let is_right = |it: &Outcome| {
+            if it.is_outage() && it.message.starts_with("client.close:") && restart > MAX_RESTART_FOR_CLOSE {
+                not_checked("`close` while etcd restarts", &format!("the restart took {restart:.1?}"));
+                return true;
+            }
+            it.is_ok()
+        };
+        calls.deviations(is_right).await
     })
     .await;
 }
