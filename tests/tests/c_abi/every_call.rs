@@ -275,7 +275,9 @@ async fn every_call_that_may_be_repeated_succeeds_when_the_leader_of_etcd_freeze
         let (leader, frozen_at) = (cluster.leader().await, Instant::now());
         cluster.freeze(leader);
         calls.start().await;
-        cluster.leader_other_than(leader).await;
+        // On a busy machine, a new leader needs seconds to answer so many clients, whose timeouts then grow.
+        let mut new_leader = cluster.client(cluster.leader_other_than(leader).await).await;
+        eventually(3 * WAIT_TIMEOUT, "the new leader answers", async || new_leader.get("k", None).await.ok()).await;
         let election = frozen_at.elapsed();
         let is_right = |it: &Outcome| it.is_ok() || it.kind == Kind::Write && it.is_outage() && it.maybe_applied;
         let deviations = calls.deviations(is_right).await;
