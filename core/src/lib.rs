@@ -22,7 +22,7 @@
 //!
 //! # Where to find what
 //! - [`Client`], [`ClientConfig`]: connecting and closing
-//! - [`lock`](mod@lock): locks and semaphores; [`lock::job`]: jobs that start once in a period
+//! - [`lock`](mod@lock): locks and semaphores; [`lock::job`]: scheduled jobs that run on one host
 //! - [`election`]: campaigning, leading and observing
 //! - [`registry`]: registering instances of services; [`discovery`]: finding them
 //! - [`config`]: configuration documents in etcd or in a file, and the [manager](config::Manager) that merges them into
