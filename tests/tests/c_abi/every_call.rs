@@ -2,7 +2,7 @@
 //! APIs of Python. `every_call/table.rs` lists them. Their times are checked in simulated time
 //! (`tests/simulation/src/scenarios/calls.rs`).
 //!
-//! A program makes all calls at once, each with its own client. Its arguments are the timeout of the calls and the
+//! A program makes its calls at once, each with its own client. Its arguments are the timeout of the calls and the
 //! request timeout in milliseconds, a text for which each client first waits in the error of a get, the user, the
 //! password, and the endpoints. It prints the event `prepared`, waits for a line, and prints the event `started`. For
 //! each call, it prints a line with tabs between the name, the number of the error's kind, whether it may have been
@@ -16,11 +16,11 @@ use std::process::Command;
 use std::time::{Duration, Instant};
 
 use gocore_etcd_core::ErrorKind;
-use gocore_etcd_tests::fixtures::WAIT_TIMEOUT;
+use gocore_etcd_tests::fixtures::{SHORT_WAIT, WAIT_TIMEOUT};
 use gocore_etcd_tests::needs::Need;
 use gocore_etcd_tests::python::Python;
 use gocore_etcd_tests::skip::skips_long_test;
-use gocore_etcd_tests::{Agent, Auth, Cluster, ClusterOptions, Server, ServerOptions, eventually, not_checked};
+use gocore_etcd_tests::{Agent, Auth, Cluster, ClusterOptions, Proxy, Server, ServerOptions, eventually, not_checked};
 use serde_json::Value;
 use tokio::time::timeout;
 
@@ -69,15 +69,42 @@ impl Api {
         });
         rows.filter(|(name, ..)| !name.is_empty()).collect()
     }
+}
 
-    fn command(self) -> Command {
-        let names: Vec<_> = self.calls().into_iter().map(|(name, ..)| name).collect();
-        if let Api::C | Api::CWithCallbacks = self {
-            let source = write_source(&format!("every_call_{self:?}.c"), &c_program::source(&header(), &names));
+/// The calls that one program makes.
+struct Group {
+    api: Api,
+    calls: Vec<(String, Kind, Permission)>,
+}
+
+/// All calls, in one group for each API.
+fn all_calls() -> impl Iterator<Item = Group> {
+    apis().into_iter().map(|api| Group { api, calls: api.calls() })
+}
+
+fn closes_client(name: &str) -> bool {
+    ["Client.close", "client_close", "client_finish"].contains(&name.trim_end_matches("_async"))
+}
+
+impl Group {
+    fn only(mut self, is_wanted: impl Fn(&str) -> bool) -> Option<Self> {
+        self.calls.retain(|(name, ..)| is_wanted(name));
+        (!self.calls.is_empty()).then_some(self)
+    }
+
+    fn split(&self, size: usize) -> Vec<Self> {
+        self.calls.chunks(size).map(|calls| Self { api: self.api, calls: calls.to_vec() }).collect()
+    }
+
+    fn command(&self) -> Command {
+        let names: Vec<_> = self.calls.iter().map(|(name, ..)| name.clone()).collect();
+        if let Api::C | Api::CWithCallbacks = self.api {
+            let file = format!("every_call_{}_from_{}.c", names.len(), names[0]);
+            let source = write_source(&file, &c_program::source(&header(), &names));
             return Command::new(compile(&source.to_string_lossy()));
         }
         let mut command = python().command();
-        let api = if matches!(self, Api::Python) { "blocking" } else { "asyncio" };
+        let api = if matches!(self.api, Api::Python) { "blocking" } else { "asyncio" };
         command.arg(root().join(PYTHON_PROGRAM)).args([api, &names.join(",")]);
         command
     }
@@ -112,24 +139,24 @@ impl Outcome {
 
 /// A program whose calls are prepared.
 struct Calls {
-    api: Api,
+    group: Group,
     program: Agent,
 }
 
 impl Calls {
     async fn prepare(
-        api: Api,
+        group: Group,
         endpoints: &[String],
         auth: Option<&Auth>,
         timeout: Duration,
         known_cause: &str,
     ) -> Self {
-        let mut command = api.command();
+        let mut command = group.command();
         command.args([timeout, LONG_TIMEOUT].map(|it| it.as_millis().to_string())).arg(known_cause);
         command.args(auth.map_or(["", ""], |auth| [&auth.user, &auth.password])).args(endpoints);
         let mut program = Agent::spawn_command(command);
         program.expect("prepared", 2 * LONG_TIMEOUT).await;
-        Self { api, program }
+        Self { group, program }
     }
 
     async fn start(&mut self) {
@@ -139,7 +166,7 @@ impl Calls {
 
     /// Waits for all results. Returns a line for each one that is not right.
     async fn deviations(mut self, is_right: impl Fn(&Outcome) -> bool) -> Vec<String> {
-        let (mut waiting, mut deviations) = (self.api.calls(), Vec::new());
+        let (mut waiting, mut deviations) = (self.group.calls, Vec::new());
         while !waiting.is_empty() {
             let line = timeout(2 * LONG_TIMEOUT, self.program.next()).await.ok().flatten();
             let line = line.unwrap_or_else(|| panic!("no result of {waiting:?}{}", self.program.last_lines()));
@@ -150,18 +177,18 @@ impl Calls {
             let (status, maybe_applied) = (status.parse().expect("a number"), maybe_applied == "1");
             let outcome = Outcome { kind, permission, status, maybe_applied, message: message.to_owned() };
             if !is_right(&outcome) {
-                deviations.push(format!("{:?} {name}: {outcome:?}", self.api));
+                deviations.push(format!("{:?} {name}: {outcome:?}", self.group.api));
             }
         }
         deviations
     }
 }
 
-/// Runs a situation with each API, and fails if it returns deviations.
-async fn assert_no_deviations(situation: impl AsyncFn(Api) -> Vec<String>) {
+/// Runs a situation with each group, and fails if it returns deviations.
+async fn assert_no_deviations(groups: impl Iterator<Item = Group>, situation: impl AsyncFn(Group) -> Vec<String>) {
     let mut deviations = Vec::new();
-    for api in apis() {
-        deviations.extend(situation(api).await);
+    for group in groups {
+        deviations.extend(situation(group).await);
     }
     assert!(deviations.is_empty(), "{} calls deviate:\n{}", deviations.len(), deviations.join("\n"));
 }
@@ -184,9 +211,9 @@ fn every_call_with_a_timeout_is_in_the_table() {
 
 #[tokio::test]
 async fn every_call_names_the_cause_while_etcd_is_stopped() {
-    assert_no_deviations(async |api| {
+    assert_no_deviations(all_calls(), async |group| {
         let mut server = Server::plain().await;
-        let mut calls = Calls::prepare(api, &[server.endpoint()], None, SHORT_TIMEOUT, REFUSED).await;
+        let mut calls = Calls::prepare(group, &[server.endpoint()], None, SHORT_TIMEOUT, REFUSED).await;
         server.kill();
         calls.start().await;
         calls.deviations(|it| it.is_outage() && it.message.contains(REFUSED)).await
@@ -196,34 +223,41 @@ async fn every_call_names_the_cause_while_etcd_is_stopped() {
 
 #[tokio::test]
 async fn every_call_succeeds_when_etcd_comes_back() {
-    /// `close` ends after 5 s whatever its timeout, and all other clients connect again at the same moment.
-    const MAX_RESTART_FOR_CLOSE: Duration = Duration::from_secs(3);
-    assert_no_deviations(async |api| {
+    let groups = all_calls().filter_map(|group| group.only(|name| !closes_client(name)));
+    assert_no_deviations(groups, async |group| {
         let mut server = Server::plain().await;
-        let mut calls = Calls::prepare(api, &[server.endpoint()], None, LONG_TIMEOUT, REFUSED).await;
+        let mut calls = Calls::prepare(group, &[server.endpoint()], None, LONG_TIMEOUT, REFUSED).await;
         server.kill();
         calls.start().await;
-        let started = Instant::now();
         server.restart().await;
-        let restart = started.elapsed();
-        let is_right = |it: &Outcome| {
-            if it.is_outage() && it.message.starts_with("client.close:") && restart > MAX_RESTART_FOR_CLOSE {
-                not_checked("`close` while etcd restarts", &format!("the restart took {restart:.1?}"));
-                return true;
-            }
-            it.is_ok()
-        };
-        calls.deviations(is_right).await
+        calls.deviations(Outcome::is_ok).await
+    })
+    .await;
+}
+
+/// Closing ends after 5 s whatever its timeout. So etcd does not have to start in that time, and no other client of the
+/// program has to connect again.
+#[tokio::test]
+async fn closing_succeeds_when_etcd_comes_back() {
+    let server = Server::plain().await;
+    assert_no_deviations(all_calls().filter_map(|group| group.only(closes_client)), async |group| {
+        let proxy = Proxy::start(server.address());
+        let mut calls = Calls::prepare(group, &[proxy.endpoint()], None, LONG_TIMEOUT, REFUSED).await;
+        proxy.reset_and_refuse_connections();
+        calls.start().await;
+        assert!(timeout(SHORT_WAIT, calls.program.next()).await.is_err(), "closing waits for etcd");
+        proxy.end_fault();
+        calls.deviations(Outcome::is_ok).await
     })
     .await;
 }
 
 #[tokio::test]
 async fn every_call_names_a_denial_and_its_key() {
-    assert_no_deviations(async |api| {
+    assert_no_deviations(all_calls(), async |group| {
         let auth = Auth::simple(Duration::from_secs(600));
         let server = Server::start(ServerOptions::new().auth(auth.clone())).await;
-        let mut calls = Calls::prepare(api, &[server.endpoint()], Some(&auth), 5 * SHORT_TIMEOUT, "").await;
+        let mut calls = Calls::prepare(group, &[server.endpoint()], Some(&auth), 5 * SHORT_TIMEOUT, "").await;
         server.client().await.user_revoke_role(auth.user.as_str(), auth.user.as_str()).await.expect("revoked");
         calls.start().await;
         let is_right = |it: &Outcome| match it.permission {
@@ -244,9 +278,9 @@ async fn every_call_names_a_missing_quorum() {
     if skips_long_test("every call without a quorum") {
         return;
     }
-    assert_no_deviations(async |api| {
+    assert_no_deviations(all_calls(), async |group| {
         let mut cluster = Cluster::start_with(ClusterOptions::new(3).without_peer_proxies()).await;
-        let mut calls = Calls::prepare(api, &cluster.direct_endpoints(), None, 3 * SHORT_TIMEOUT, "quorum").await;
+        let mut calls = Calls::prepare(group, &cluster.direct_endpoints(), None, 3 * SHORT_TIMEOUT, "quorum").await;
         (1..3).for_each(|member| cluster.kill(member));
         let has_no_leader = async || (!cluster.server(0).metrics().await.has_leader()).then_some(());
         eventually(3 * WAIT_TIMEOUT, "the last member has no leader", has_no_leader).await;
@@ -266,16 +300,18 @@ async fn every_call_that_may_be_repeated_succeeds_when_the_leader_of_etcd_freeze
     const TIMEOUT: Duration = Duration::from_millis(6500);
     /// An election takes longer only if the votes are split, or the machine stalls.
     const MAX_ELECTION: Duration = Duration::from_millis(2500);
+    /// All clients together need more CPU time to find the new leader than a busy machine gives them within the timeout.
+    const CALLS_AT_ONCE: usize = 12;
     if skips_long_test("every call with a frozen leader") {
         return;
     }
-    assert_no_deviations(async |api| {
+    assert_no_deviations(all_calls().flat_map(|group| group.split(CALLS_AT_ONCE)), async |group| {
         let cluster = Cluster::start_with(ClusterOptions::new(3).without_peer_proxies()).await;
-        let mut calls = Calls::prepare(api, &cluster.direct_endpoints(), None, TIMEOUT, "").await;
+        let mut calls = Calls::prepare(group, &cluster.direct_endpoints(), None, TIMEOUT, "").await;
         let (leader, frozen_at) = (cluster.leader().await, Instant::now());
         cluster.freeze(leader);
         calls.start().await;
-        // On a busy machine, a new leader needs seconds to answer so many clients, whose timeouts then grow.
+        // On a busy machine, a new leader can need seconds to answer its clients, whose timeouts then grow.
         let mut new_leader = cluster.client(cluster.leader_other_than(leader).await).await;
         eventually(3 * WAIT_TIMEOUT, "the new leader answers", async || new_leader.get("k", None).await.ok()).await;
         let election = frozen_at.elapsed();
