@@ -5,6 +5,7 @@ import itertools
 import logging
 import os
 import signal
+import subprocess
 import sys
 import time
 import uuid
@@ -50,6 +51,19 @@ def needs_combined_gets(other_client):
     """Skip the test if etcd can panic at combined gets, so that the library sends none."""
     if other_client.cluster.status()[0].version in {f"3.5.{patch}" for patch in range(7)}:
         pytest.skip("needs etcd 3.5.7 for combined gets")
+
+
+@pytest.fixture
+def require_package():
+    """Skip the test if this Python has no such package, for example because it was built for another version."""
+
+    def require_package(package):
+        # Imported in another process, because warnings are errors here.
+        found = subprocess.run([sys.executable, "-W", "ignore", "-c", f"import {package}"], capture_output=True)
+        if found.returncode:
+            pytest.skip(f"there is no {package} for this Python")
+
+    return require_package
 
 
 @pytest.fixture

@@ -45,19 +45,6 @@ def port():
         yield port.getsockname()[1]
 
 
-@pytest.fixture
-def require_package(tmp_path):
-    """Skip the test if this Python has no such package, for example because it was built for another version."""
-
-    def require_package(package):
-        # Imported in another process, because warnings are errors here.
-        found = subprocess.run([sys.executable, "-W", "ignore", "-c", f"import {package}"], capture_output=True)
-        if found.returncode:
-            pytest.skip(f"there is no {package} for this Python")
-
-    return require_package
-
-
 def get(port, path):
     """Return the status of a page, or None if the connection fails."""
     with contextlib.closing(http.client.HTTPConnection("127.0.0.1", port, timeout=60)) as connection:

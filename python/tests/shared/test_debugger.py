@@ -10,8 +10,7 @@ import pytest
 from support.helpers import Proxy
 
 PROGRAM = """
-import debugpy
-{imports}
+import {imports}
 print(debugpy.listen(("127.0.0.1", 0))[1], flush=True)
 debugpy.wait_for_client()
 from gocore_etcd import Client
@@ -38,9 +37,11 @@ class Editor:
                 return message.get("body")
 
 
-@pytest.mark.parametrize("imports", ["", "import gevent.monkey"], ids=["plain", "gevent is imported, but not used"])
-def test_a_slow_call_in_the_console_of_debugpy_returns(script, endpoint, prefix, tmp_path, imports):
-    pytest.importorskip("debugpy")
+@pytest.mark.parametrize(
+    "imports", ["debugpy", "debugpy, gevent.monkey"], ids=["plain", "gevent is imported, but not used"]
+)
+def test_a_slow_call_in_the_console_of_debugpy_returns(script, endpoint, prefix, tmp_path, *, imports, require_package):
+    require_package(imports)
     program = tmp_path / "program.py"
     # Slower than the wait in native code, so the answer needs the dispatcher's thread.
     program.write_text(PROGRAM.format(imports=imports, endpoint=Proxy(endpoint, 0.05).endpoint, prefix=prefix))

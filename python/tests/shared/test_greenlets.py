@@ -58,12 +58,10 @@ print("done")
 
 
 @pytest.mark.parametrize(("package", "first"), [("gevent", "the patch"), ("eventlet", "the package")])
-def test_a_call_of_a_greenlet_lets_the_others_run(script, other_client, package, first):
+def test_a_call_of_a_greenlet_lets_the_others_run(script, other_client, require_package, package, first):
+    require_package(package)
     imports = [PATCHES[package], IMPORT] if first == "the patch" else [IMPORT, PATCHES[package]]
-    exit_if_missing = f"try:\n    import {package}\nexcept ImportError:\n    sys.exit(77)"
-    code, out, err = script.run("\n".join([exit_if_missing, *imports, SCENARIO]), "-W", "ignore", within=120)
-    if code == 77:
-        pytest.skip(f"there is no {package} for this Python")
+    code, out, err = script.run("\n".join([*imports, SCENARIO]), "-W", "ignore", within=120)
     assert (code, out.split()) == (0, ["limit", "done"]), err
     assert "Traceback" not in err
     lock = other_client.try_lock("kept")
