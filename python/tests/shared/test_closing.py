@@ -2,6 +2,7 @@
 
 import asyncio
 import contextlib
+import contextvars
 import threading
 from concurrent.futures import ThreadPoolExecutor
 
@@ -105,6 +106,11 @@ def swallow(call, *args):
         call(*args)
 
 
+def in_empty_context(pool, *call):
+    """Make a call on the pool without the caller's context, which a new thread of free-threaded Python inherits."""
+    return pool.submit(contextvars.Context().run, *call).result()
+
+
 def connect_like(client):
     return Client([each["address"] for each in client.status()["endpoints"]], prefix=client.prefix + "-other")
 
@@ -140,11 +146,11 @@ LAST_STEPS = {
     ),
     "a helper with a job of its own catches Closed": (
         "succeeded",
-        lambda client, _run, pool: pool.submit(swallow_in_another_job, client).result(),
+        lambda client, _run, pool: in_empty_context(pool, swallow_in_another_job, client),
     ),
     "a helper catches Closed of another client": (
         "succeeded",
-        lambda client, _run, pool: pool.submit(swallow_of_another_client, client).result(),
+        lambda client, _run, pool: in_empty_context(pool, swallow_of_another_client, client),
     ),
     "Closed of a helper": ("interrupted", lambda client, _run, pool: pool.submit(client.kv.get, "k").result()),
 }
@@ -161,6 +167,23 @@ def test_a_job_that_ends_during_the_wait_has_its_result_unless_it_saw_the_close(
     closing.result()
     assert other_client.jobs()[0].state == state
     assert (outcome.exception() is None) == (state == "succeeded")
+
+
+def test_a_closed_error_in_a_pool_interrupts_a_job_that_has_not_started_its_thread(client, other_client, pool):
+    unrelated = client.lock("unrelated")
+    with ThreadPoolExecutor(1) as shared:
+
+        def first_job(work):
+            with client.once("first", due=1e9) as run:
+                shared.submit(lambda: None).result()  # starts the thread, which may inherit this context
+                work(run)
+
+        second_job = in_block(client.once("second", due=1e9))
+        with working(first_job), working(second_job, lambda _: shared.submit(swallow, client.kv.get, "k").result()):
+            closing = pool.submit(client.close)
+            assert unrelated.wait_lost(timeout=60)
+    closing.result()
+    assert [job.state for job in other_client.jobs()] == ["interrupted", "interrupted"]
 
 
 def test_the_closed_errors_that_the_library_handles_itself_interrupt_no_job(client, other_client, pool, until):

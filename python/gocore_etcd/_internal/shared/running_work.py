@@ -23,6 +23,9 @@ F = TypeVar("F", bound="Callable[..., Any]")
 _jobs: ContextVar[tuple[weakref.ref[Work], ...]] = ContextVar("gocore_etcd_jobs", default=())
 """The jobs that the current code works for. Tasks and ``asyncio.to_thread`` inherit them."""
 
+_THREADS_INHERIT_CONTEXT = bool(getattr(sys.flags, "thread_inherit_context", False))
+"""The default of free-threaded Python. The thread of a pool then keeps the jobs of the code that first needed it."""
+
 _catching_functions: set[CodeType] = set()
 
 
@@ -36,12 +39,12 @@ def note_stop_seen() -> None:
 def note_closed_error(client_id: int | None) -> None:
     """Record that the current code gets a ClosedError from this client, or with None from an unknown one.
 
-    Threads do not inherit the jobs that they work for. So a thread without a job may be doing a part of any job of that
-    client, and these get no result. The main thread is nobody's helper.
+    The thread of a pool does not know the job that it works for. So a thread without a job of its own may be doing a
+    part of any job of that client, and these get no result. The main thread is nobody's helper.
     """
     if threading.get_ident() == threading.main_thread().ident:
         return
-    if any((job := reference()) is not None and not job.has_ended for reference in _jobs.get()):
+    if any((job := reference()) is not None and job.is_own_job() for reference in _jobs.get()):
         return
     frame: FrameType | None = sys._getframe()  # noqa: SLF001
     while frame is not None:
@@ -85,6 +88,10 @@ class Work:
         """Let :func:`note_stop_seen` in the current context apply to this work, for as long as it exists."""
         _jobs.set((*(job for job in _jobs.get() if job() is not None), weakref.ref(self)))
         _all_jobs.add(self)
+
+    def is_own_job(self) -> bool:
+        """Whether code that finds this job in its context is known to work for it."""
+        return not self.has_ended and (not _THREADS_INHERIT_CONTEXT or self._thread_id == threading.get_ident())
 
     def end(self) -> None:
         """Record that it is done."""
