@@ -4,13 +4,13 @@
 100 programs run.
 """
 
+import itertools
 import os
 import re
 import signal
 import subprocess
 import textwrap
 import time
-from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
@@ -20,29 +20,23 @@ from support.helpers import without_version_warning
 MAX_SECONDS = 30.0
 """How long the interpreter may take after its last non-daemon thread has ended, in seconds."""
 
-
-def test_programs_exit_quickly_and_without_a_crash(script):
-    default = 100 if "GOCORE_ETCD_ALL" in os.environ else len(SCENARIOS)
-    exits = int(os.environ.get("GOCORE_ETCD_EXITS", default))
-    names = [list(SCENARIOS)[number % len(SCENARIOS)] for number in range(exits)]
-    with ThreadPoolExecutor(2) as pool:
-        problems = [problem for problem in pool.map(lambda name: _run_scenario(script, name), names) if problem]
-    assert not problems, "\n".join(problems)
+EXITS = int(os.environ.get("GOCORE_ETCD_EXITS", 100 if "GOCORE_ETCD_ALL" in os.environ else len(SCENARIOS)))
 
 
-def _run_scenario(script, name):
-    """Return what went wrong, or None."""
+@pytest.mark.parametrize("name", list(itertools.islice(itertools.cycle(SCENARIOS), EXITS)))
+def test_programs_exit_quickly_and_without_a_crash(script, name):
     code, out, err = script.run(
         textwrap.dedent(SCENARIO_PRELUDE) + textwrap.dedent(SCENARIOS[name]), "-X", "faulthandler"
     )
     ended = time.monotonic()
     done = re.search(r"done ([\d.]+)", out)
-    if code != 0 or done is None or (name.startswith("non-daemon") and "worked" not in out):
-        return f"{name}: exit code {code}\n{out}\n{err[:1000]}"
-    if name in SCENARIOS_WITHOUT_STDERR and err:
-        return f"{name}: it complains\n{err[:1000]}"
-    seconds = ended - float(done[1])
-    return f"{name}: took {seconds} s\n{err[:1000]}" if seconds > MAX_SECONDS else None
+    assert code == 0, err
+    assert done is not None, err
+    if name.startswith("non-daemon"):
+        assert "worked" in out, err
+    if name in SCENARIOS_WITHOUT_STDERR:
+        assert not err
+    assert ended - float(done[1]) <= MAX_SECONDS, err
 
 
 def test_a_daemon_thread_that_starts_to_wait_for_the_dispatcher_at_the_end_never_returns(script):
