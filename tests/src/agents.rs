@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use anyhow::Result;
+use gocore_etcd_release::dev_build::DevBuild;
 
 use crate::binary::workspace;
 use crate::c::Library;
@@ -59,15 +60,6 @@ impl Language {
     }
 }
 
-/// The files that cargo has built for the agents.
-#[derive(Clone, Debug)]
-pub struct Artifacts {
-    /// The Rust agent.
-    pub agent: PathBuf,
-    /// `libgocore_etcd.so`.
-    pub library: PathBuf,
-}
-
 /// An agent program.
 #[derive(Clone, Debug)]
 pub struct Program {
@@ -115,7 +107,8 @@ impl Program {
         command
     }
 
-    fn of(language: Language, built: &Artifacts) -> Result<Program> {
+    fn of(language: Language) -> Result<Program> {
+        let built = DevBuild::get()?;
         let source = |path: &str| workspace().join(path);
         let executable = match language {
             Language::Rust => Executable::Binary(built.agent.clone()),
@@ -146,19 +139,19 @@ impl Programs {
     /// # Errors
     /// The output of a compiler or of maturin if our sources do not build. If only a tool is lacking, the language is
     /// listed as missing.
-    pub fn build_all(built: &Artifacts) -> Result<Programs> {
-        Programs::build_for_languages(&Language::ALL, built)
+    pub fn build_all() -> Result<Programs> {
+        Programs::build_for_languages(&Language::ALL)
     }
 
     /// Like [`Programs::build_all`], for these languages.
     ///
     /// # Errors
     /// Those of [`Programs::build_all`].
-    pub fn build_for_languages(languages: &[Language], built: &Artifacts) -> Result<Programs> {
+    pub fn build_for_languages(languages: &[Language]) -> Result<Programs> {
         let mut programs = Programs { available: Vec::new(), missing: Vec::new() };
         for &language in languages {
             match language.missing_requirement() {
-                None => programs.available.push(Program::of(language, built)?),
+                None => programs.available.push(Program::of(language)?),
                 Some(why) => programs.missing.push((language, why)),
             }
         }

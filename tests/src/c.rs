@@ -7,6 +7,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use anyhow::{Context, Result};
+use gocore_etcd_release::dev_build::DevBuild;
 
 use crate::binary::workspace;
 use crate::build_cache::build_if_changed;
@@ -62,15 +63,12 @@ pub fn compile_if_changed(mut compiler: Command, product: &Path, sources: &[&Pat
     build_if_changed(product, &inputs, &format!("{compiler:?} {version}"), || output_of(&mut compiler).map(drop))
 }
 
-/// A file of the C library that cargo has built as a dependency of the running test.
+/// The shared library, up to date with its sources.
 ///
 /// # Panics
-/// If it does not exist.
-pub fn built_for_tests(name: &str) -> PathBuf {
-    let program = std::env::current_exe().expect("our own path");
-    let path = program.parent().expect("it is in deps").join(name.replace(".so", std::env::consts::DLL_SUFFIX));
-    assert!(path.is_file(), "{}: cargo has not built it", path.display());
-    path
+/// If it does not build.
+pub fn built_library() -> &'static Path {
+    &DevBuild::get().unwrap_or_else(|why| panic!("{why:#}")).library
 }
 
 /// The shared library, in a directory where the linker and the loader find it under the expected names.

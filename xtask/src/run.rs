@@ -5,6 +5,7 @@ use std::process::{Command, Stdio};
 
 use anyhow::{Context, Result, ensure};
 use gocore_etcd_release::cargo::{build_files, cargo, format_command};
+use gocore_etcd_release::dev_build::DevBuild;
 use gocore_etcd_release::python::Python;
 
 /// Prints the command and runs it with inherited output. Fails if its exit code is not 0.
@@ -22,7 +23,7 @@ pub(crate) fn demo(args: &[String]) -> Result<()> {
     eprintln!("building the library, the command line and the demo ...");
     let build = cargo(&["build", "--locked", "--lib", "--bin", "demo", "--bin", "agent", "--bin", "gocore-etcd"]);
     let [demo] = build_files(build, ["demo"])?;
-    exec(Command::new(demo).args(args))
+    exec(Command::new(demo).args(args).envs(DevBuild::from_cargo()?.variables()))
 }
 
 /// Builds the program in the folder `name` with one of cargo's profiles, and executes it.

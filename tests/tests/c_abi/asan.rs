@@ -3,11 +3,12 @@
 //! arguments to every function, which takes too long with memcheck.
 
 use std::ffi::OsStr;
-use std::os::unix::fs::symlink;
 use std::path::PathBuf;
 use std::process::Command;
 
-use gocore_etcd_tests::cargo::remove_package_env;
+use gocore_etcd_release::paths;
+use gocore_etcd_tests::c::Library;
+use gocore_etcd_tests::cargo::{build_files, remove_package_env};
 use gocore_etcd_tests::skip::skips_long_test;
 use gocore_etcd_tests::{Server, needs, skip_or_fail_in_ci};
 
@@ -19,19 +20,14 @@ const HOST: &str = "x86_64-unknown-linux-gnu";
 
 /// A directory with the instrumented library, built beside the ordinary one.
 fn build_instrumented_library() -> PathBuf {
-    let program = std::env::current_exe().expect("our own path");
-    let target = program.ancestors().nth(3).expect("it is in target/debug/deps").join("asan");
+    let target = paths::target().join("asan");
     let mut build = Command::new("rustup");
     build.current_dir(root()).args(["run", "nightly", "cargo", "build", "--quiet", "--locked"]);
     build.args(["--package", "gocore-etcd-ffi", "--target", HOST, "--target-dir"]).arg(&target);
     remove_package_env(&mut build).env("RUSTFLAGS", "-Zsanitizer=address");
-    run_successfully(build);
+    let [library] = build_files(build, ["libgocore_etcd.so"]).expect("it builds");
     let dir = target.join("lib");
-    std::fs::create_dir_all(&dir).expect("a directory");
-    for name in ["libgocore_etcd.so", "libgocore_etcd.so.0"] {
-        drop(std::fs::remove_file(dir.join(name)));
-        symlink(target.join(HOST).join("debug/libgocore_etcd.so"), dir.join(name)).expect("a link");
-    }
+    Library::linked(&library, &dir).expect("links");
     let mut nm = Command::new("nm");
     nm.args([OsStr::new("-D"), dir.join("libgocore_etcd.so").as_os_str()]);
     assert!(String::from_utf8_lossy(&run_successfully(nm).stdout).contains("__asan_report_load"), "it is instrumented");

@@ -8,7 +8,7 @@ use std::{env, fs};
 
 use gocore_etcd_tests::build_cache::build_if_changed;
 use gocore_etcd_tests::c::{self, Library};
-pub(crate) use gocore_etcd_tests::c::{built_for_tests as library, compiler};
+pub(crate) use gocore_etcd_tests::c::{built_library as library, compiler};
 use gocore_etcd_tests::needs::Need;
 
 /// The workspace's root.
@@ -19,7 +19,7 @@ pub(crate) fn root() -> &'static Path {
 /// A directory beside the library for compiled programs. The next run uses them again.
 pub(crate) fn programs_dir() -> &'static Path {
     static DIR: LazyLock<PathBuf> = LazyLock::new(|| {
-        let dir = library("libgocore_etcd.so").with_file_name("programs");
+        let dir = library().with_file_name("programs");
         fs::create_dir_all(&dir).expect("a directory");
         dir
     });
@@ -80,7 +80,7 @@ pub(crate) fn compile_with(source: &str, args: &[&str]) -> PathBuf {
     let source = programs.join(source);
     let program = program_path(&source, &args);
     let programs = format!("-I{}", programs.display());
-    let compiled = Library::linked(&library("libgocore_etcd.so"), programs_dir())
+    let compiled = Library::linked(library(), programs_dir())
         .and_then(|library| library.compile(&source, &program, &[&[programs.as_str()], args].concat()));
     compiled.unwrap_or_else(|why| panic!("{why:#}"));
     program

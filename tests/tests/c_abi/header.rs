@@ -162,7 +162,7 @@ fn it_compiles_as_c23() {
 #[test]
 fn the_library_exports_what_the_header_declares_and_needs_only_the_system() {
     let mut nm = Command::new("nm");
-    nm.args(["-D", "--defined-only", "--format=posix"]).arg(library("libgocore_etcd.so"));
+    nm.args(["-D", "--defined-only", "--format=posix"]).arg(library());
     let symbols = String::from_utf8(run_successfully(nm).stdout).expect("text");
     let mut exported: Vec<_> = symbols.lines().filter_map(|line| line.split(' ').next()).collect();
     exported.sort_unstable();
@@ -174,7 +174,7 @@ fn the_library_exports_what_the_header_declares_and_needs_only_the_system() {
     assert_eq!(listed.lines().collect::<Vec<_>>(), declared);
 
     let mut readelf = Command::new("readelf");
-    readelf.args(["-d", "--wide"]).arg(library("libgocore_etcd.so")).env("LC_ALL", "C");
+    readelf.args(["-d", "--wide"]).arg(library()).env("LC_ALL", "C");
     let dynamic = String::from_utf8(run_successfully(readelf).stdout).expect("text");
     let needed = dynamic.lines().filter(|line| line.contains("(NEEDED)"));
     for line in needed {
@@ -187,9 +187,9 @@ fn the_library_exports_what_the_header_declares_and_needs_only_the_system() {
 /// The simulation replaces the network. Only its own build may contain that code.
 #[test]
 fn the_library_has_no_trace_of_the_simulation() {
-    let library = library("libgocore_etcd.so");
+    let library = library();
     let found = |text: &str| {
-        let grep = Command::new("grep").args(["--quiet", "--text", "--fixed-strings", text]).arg(&library).status();
+        let grep = Command::new("grep").args(["--quiet", "--text", "--fixed-strings", text]).arg(library).status();
         grep.expect("grep runs").success()
     };
     assert!(found("lock.acquire"), "texts of the library are found");

@@ -8,6 +8,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use gocore_etcd_release::build_cache::build_if_changed;
+use gocore_etcd_release::dev_build::DevBuild;
 use gocore_etcd_release::install::{Binutils, STATIC_LIBS, install};
 use gocore_etcd_release::library::Library;
 use gocore_etcd_release::platform::host;
@@ -17,7 +18,7 @@ use gocore_etcd_tests::skip::skips_long_test;
 use gocore_etcd_tests::{Server, needs, skip_or_fail_in_ci};
 
 use crate::fixtures::{
-    compiler, library, program_path, programs_dir, root, run, run_successfully, run_under_memcheck, write_source,
+    compiler, program_path, programs_dir, root, run, run_successfully, run_under_memcheck, write_source,
 };
 
 /// The inputs of an installation other than the libraries: the installed files, and the code that installs them.
@@ -33,7 +34,7 @@ impl Installation {
     /// The installation that all tests use. It stays for the next run, until something that is installed has changed.
     fn new() -> Self {
         let prefix = programs_dir().join("moved here");
-        let [shared, archive] = ["libgocore_etcd.so", "libgocore_etcd.a"].map(library);
+        let DevBuild { library: shared, archive, .. } = DevBuild::get().expect("it builds").clone();
         // The libraries are compared by modification time, because reading them takes seconds.
         let versions =
             format!("{:?}", [&shared, &archive].map(|file| file.metadata().and_then(|file| file.modified())));

@@ -1,10 +1,10 @@
 //! The crate as a dependency of a project outside the repository, as docs/rust.md shows it.
 
-use std::env;
 use std::fs;
 use std::path::Path;
 use std::process::Command;
 
+use gocore_etcd_release::paths;
 use gocore_etcd_tests::cargo::remove_package_env;
 use gocore_etcd_tests::{Server, documents, skip};
 
@@ -31,8 +31,7 @@ async fn a_project_elsewhere_uses_the_crate_as_a_git_dependency() {
     // With the versions, profile and folder of the workspace's build, most packages are built already.
     fs::copy(root.join("Cargo.lock"), project.path().join("Cargo.lock")).expect("copied");
     run.args(["--config", "profile.dev.debug=false", "--config", "profile.dev.incremental=false"]);
-    let built = env::current_exe().expect("our own path");
-    run.env("CARGO_TARGET_DIR", built.ancestors().nth(3).expect("target/debug/deps"));
+    run.env("CARGO_TARGET_DIR", paths::target());
     let output = tokio::task::spawn_blocking(move || run.output()).await.expect("no panic").expect("cargo runs");
     let (out, err) = (String::from_utf8_lossy(&output.stdout), String::from_utf8_lossy(&output.stderr));
     assert!(output.status.success() && out.starts_with("written at revision "), "{out}\n{err}");

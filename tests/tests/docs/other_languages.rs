@@ -8,7 +8,7 @@ use std::process::Command;
 use etcd_client::GetOptions;
 use gocore_etcd_release::paths::{target, workspace};
 use gocore_etcd_tests::build_cache::build_if_changed;
-use gocore_etcd_tests::c::{Library, built_for_tests};
+use gocore_etcd_tests::c::{Library, built_library};
 use gocore_etcd_tests::cargo::output_of;
 use gocore_etcd_tests::needs::Need;
 use gocore_etcd_tests::python::Python;
@@ -37,7 +37,7 @@ fn work_dir() -> PathBuf {
 }
 
 fn library() -> Library {
-    Library::linked(&built_for_tests("libgocore_etcd.so"), &work_dir()).expect("links")
+    Library::linked(built_library(), &work_dir()).expect("links")
 }
 
 fn write(name: &str, text: &str) -> PathBuf {
@@ -162,7 +162,7 @@ fn cffi_luajit_and_php_read_the_cdef_header_and_get_the_constants_of_c() {
         (luajit(), "constants.lua", PRINT_WITH_LUAJIT),
         (php(), "constants.php", PRINT_WITH_PHP),
     ] {
-        runtime.arg(write(file, code)).arg(&cdef).arg(built_for_tests("libgocore_etcd.so")).args(&names);
+        runtime.arg(write(file, code)).arg(&cdef).arg(built_library()).args(&names);
         assert_eq!(output(&mut runtime), in_c, "{file}");
     }
 }

@@ -10,8 +10,7 @@ use std::time::Duration;
 use futures_util::future::LocalBoxFuture;
 use futures_util::stream::FuturesUnordered;
 use futures_util::{FutureExt, StreamExt};
-use gocore_etcd_tests::agents::{Artifacts, Language, Program, Programs};
-use gocore_etcd_tests::c::built_for_tests;
+use gocore_etcd_tests::agents::{Language, Program, Programs};
 use gocore_etcd_tests::process::{Event, LastLines};
 use gocore_etcd_tests::skip::skips_long_test_outside_ci;
 use gocore_etcd_tests::{Agent, Etcd, Server, ServerOptions, eventually, fixtures, skip_or_fail_in_ci};
@@ -147,8 +146,7 @@ fn panic_message(panic: &(dyn Any + Send)) -> String {
 /// if this machine cannot build the first.
 fn programs() -> Option<&'static [Program; 2]> {
     static PROGRAMS: LazyLock<Option<[Program; 2]>> = LazyLock::new(|| {
-        let (agent, library) = (env!("CARGO_BIN_EXE_agent").into(), built_for_tests("libgocore_etcd.so"));
-        let programs = Programs::build_for_languages(&[Language::Go, Language::Rust], &Artifacts { agent, library });
+        let programs = Programs::build_for_languages(&[Language::Go, Language::Rust]);
         let programs = programs.unwrap_or_else(|why| panic!("{why:#}"));
         for (_, why) in &programs.missing {
             skip_or_fail_in_ci("locks, elections, services and configuration shared with the Go package", why);

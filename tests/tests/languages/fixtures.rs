@@ -3,8 +3,7 @@
 use std::sync::LazyLock;
 use std::time::Duration;
 
-use gocore_etcd_tests::agents::{Artifacts, Program, Programs};
-use gocore_etcd_tests::c::built_for_tests;
+use gocore_etcd_tests::agents::{Program, Programs};
 use gocore_etcd_tests::process::Event;
 use gocore_etcd_tests::{Agent, skip_or_fail_in_ci};
 use serde_json::{Value, json};
@@ -16,8 +15,7 @@ pub(crate) const WAIT_TIMEOUT: Duration = Duration::from_secs(60);
 /// test tells it in JSON commands, and reports events.
 pub(crate) fn agent_programs() -> &'static [Program] {
     static PROGRAMS: LazyLock<Vec<Program>> = LazyLock::new(|| {
-        let (agent, library) = (env!("CARGO_BIN_EXE_agent").into(), built_for_tests("libgocore_etcd.so"));
-        let programs = Programs::build_all(&Artifacts { agent, library }).unwrap_or_else(|why| panic!("{why:#}"));
+        let programs = Programs::build_all().unwrap_or_else(|why| panic!("{why:#}"));
         for (language, why) in &programs.missing {
             skip_or_fail_in_ci(&format!("the agent in {}", language.name()), why);
         }

@@ -2,8 +2,7 @@
 
 use std::time::Duration;
 
-use gocore_etcd_tests::agents::{Artifacts, Language, Programs};
-use gocore_etcd_tests::c::built_for_tests;
+use gocore_etcd_tests::agents::{Language, Programs};
 use gocore_etcd_tests::fixtures::{event_time, keys};
 use gocore_etcd_tests::{Agent, Server, clock, eventually, skip_or_fail_in_ci};
 use serde_json::json;
@@ -22,8 +21,7 @@ async fn unlock(agent: &mut Agent) -> Duration {
 
 #[tokio::test]
 async fn the_lock_of_the_go_package_and_readers_in_every_language_exclude_each_other() {
-    let built = Artifacts { agent: env!("CARGO_BIN_EXE_agent").into(), library: built_for_tests("libgocore_etcd.so") };
-    let go = Programs::build_for_languages(&[Language::Go], &built).unwrap_or_else(|why| panic!("{why:#}"));
+    let go = Programs::build_for_languages(&[Language::Go]).unwrap_or_else(|why| panic!("{why:#}"));
     let Some(go) = go.available.first() else {
         return skip_or_fail_in_ci("readers beside the Go package", &go.missing[0].1);
     };

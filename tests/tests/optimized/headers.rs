@@ -4,7 +4,7 @@ use std::fs;
 use std::process::Command;
 
 use gocore_etcd_release::paths::{target, workspace};
-use gocore_etcd_tests::c::{Library, built_for_tests};
+use gocore_etcd_tests::c::{Library, built_library};
 use gocore_etcd_tests::cargo::output_of;
 use gocore_etcd_tests::skip::skips_long_test;
 use gocore_etcd_tests::{Server, needs};
@@ -23,7 +23,7 @@ async fn optimized_programs_compile_without_a_warning_and_work() {
     needs!(Linux, Cplusplus);
     for folder in ["examples/c", "examples/cpp", "tests/tests/c_abi/programs"] {
         let out = target().join("optimized").join(folder);
-        let library = Library::linked(&built_for_tests("libgocore_etcd.so"), &out).expect("links");
+        let library = Library::linked(built_library(), &out).expect("links");
         let sources: Vec<_> = fs::read_dir(workspace().join(folder))
             .expect(folder)
             .map(|entry| entry.expect(folder).path())

@@ -32,6 +32,7 @@ use std::process::ExitCode;
 
 use anyhow::{Result, anyhow, bail};
 use clap::Parser;
+use gocore_etcd_release::dev_build::DevBuild;
 use gocore_etcd_tests::Etcd;
 use gocore_etcd_tests::agents::Programs;
 use tokio::runtime::Builder;
@@ -62,9 +63,8 @@ fn run(options: &Options) -> Result<()> {
         Etcd::locate()?;
     }
     let programs = build::programs()?;
-    let [.., cli_program] = build::cargo_artifacts()?;
     let runtime = Builder::new_current_thread().enable_all().build()?;
-    runtime.block_on(demonstrate(options, programs, &cli_program))
+    runtime.block_on(demonstrate(options, programs, &DevBuild::get()?.cli))
 }
 
 /// Shows locks, elections, services and configuration in every language, on a private etcd or on yours.

@@ -43,7 +43,7 @@ const PACKAGE_ARGS: [&str; 4] = ["--locked", "--package", "gocore-etcd-ffi", "--
 /// Without the rlib, which only the tests need, cargo can optimize across all crates.
 const CRATE_TYPES: [&str; 2] = ["--crate-type", "cdylib,staticlib"];
 const SHARED_FILE: &str = if cfg!(target_os = "macos") { "libgocore_etcd.dylib" } else { "libgocore_etcd.so" };
-const FILE_NAMES: [&str; 2] = [SHARED_FILE, "libgocore_etcd.a"];
+pub(crate) const FILE_NAMES: [&str; 2] = [SHARED_FILE, "libgocore_etcd.a"];
 
 /// Builds the library for this machine, with one of cargo's profiles.
 ///

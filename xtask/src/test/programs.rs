@@ -9,6 +9,7 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, ensure};
 use gocore_etcd_release::cargo::{build_and_collect_messages, format_command};
+use gocore_etcd_release::dev_build::DevBuild;
 use serde_json::Value;
 
 use super::failures::{Failures, without_package};
@@ -47,10 +48,11 @@ pub(super) fn all(with_env: impl Fn(Command) -> Command + Sync) -> Result<(Resul
     let mut programs: Vec<_> =
         build_and_collect_messages(&mut test("--no-run"), &[])?.iter().filter_map(program).collect();
     programs.push((DOCTESTS.to_owned(), test(DOCTESTS)));
+    let built = DevBuild::from_cargo()?;
     let result = Mutex::new((Ok(()), Failures::default()));
     schedule(programs, |name, command| {
         let mut command = with_env(command);
-        command.env("RUST_TEST_THREADS", THREADS);
+        command.env("RUST_TEST_THREADS", THREADS).envs(built.variables());
         // Several packages have a `--lib`.
         let dir = command.get_current_dir().and_then(Path::file_name).filter(|_| name == "--lib");
         let dir = dir.map(|dir| format!("{}, ", dir.display())).unwrap_or_default();

@@ -9,8 +9,7 @@ use std::time::Duration;
 use gocore_etcd_core::config::Manager;
 use gocore_etcd_core::config::engine::Reports;
 use gocore_etcd_core::{Client, ClientConfig};
-use gocore_etcd_tests::agents::{Artifacts, Language, Program, Programs};
-use gocore_etcd_tests::c::built_for_tests;
+use gocore_etcd_tests::agents::{Language, Program, Programs};
 use gocore_etcd_tests::fixtures::WAIT_TIMEOUT;
 use gocore_etcd_tests::{eventually, skip_or_fail_in_ci};
 use serde_json::{Value, json};
@@ -80,10 +79,7 @@ async fn a_value_that_kills_supervised_programs_at_once_or_later_is_undone() {
     if let Ok(delay) = env::var(FATAL_DELAY) {
         return run_as_rust_program(Duration::from_secs(delay.parse().unwrap())).await;
     }
-    let build = || {
-        let built = Artifacts { agent: "not used".into(), library: built_for_tests("libgocore_etcd.so") };
-        Programs::build_for_languages(&[Language::C, Language::Python], &built)
-    };
+    let build = || Programs::build_for_languages(&[Language::C, Language::Python]);
     let programs = tokio::task::spawn_blocking(build).await.unwrap().unwrap_or_else(|why| panic!("{why:#}"));
     for (language, why) in &programs.missing {
         skip_or_fail_in_ci(&format!("a fatal change of a program in {}", language.name()), why);

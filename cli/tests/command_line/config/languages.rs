@@ -3,8 +3,7 @@
 use std::fs;
 
 use gocore_etcd_core::config::Manager;
-use gocore_etcd_tests::agents::{Artifacts, Language, Programs};
-use gocore_etcd_tests::c::built_for_tests;
+use gocore_etcd_tests::agents::{Language, Programs};
 use gocore_etcd_tests::fixtures::WAIT_TIMEOUT;
 use gocore_etcd_tests::{Agent, skip_or_fail_in_ci};
 use serde::{Deserialize, Serialize};
@@ -32,10 +31,7 @@ async fn change_to(agent: &mut Agent, greeting: &str) -> Value {
 
 #[tokio::test]
 async fn a_value_that_one_program_refuses_is_named_and_undone_in_all() {
-    let build = || {
-        let built = Artifacts { agent: "not used".into(), library: built_for_tests("libgocore_etcd.so") };
-        Programs::build_for_languages(&[Language::C, Language::Python, Language::Go], &built)
-    };
+    let build = || Programs::build_for_languages(&[Language::C, Language::Python, Language::Go]);
     let programs = tokio::task::spawn_blocking(build).await.unwrap().unwrap_or_else(|why| panic!("{why:#}"));
     for (language, why) in &programs.missing {
         skip_or_fail_in_ci(&format!("a rollout to a program in {}", language.name()), why);
