@@ -31,6 +31,18 @@ jobs:
       - run: rustup toolchain install nightly --profile minimal --no-self-update
       - run: cargo xtask test --all
 
+  demo-on-macos:
+    runs-on: macos-15
+    timeout-minutes: 45
+    steps:
+      - uses: actions/checkout@v6
+      - uses: actions/setup-python@v6
+        with:
+          python-version: "3.13"
+      - uses: ./.github/actions/setup
+      # The demo leaves out C and C++ there, which is an error with CI=true.
+      - run: CI=false cargo xtask demo
+
   compat:
     runs-on: ubuntu-24.04
     timeout-minutes: 60

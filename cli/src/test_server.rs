@@ -116,7 +116,7 @@ async fn start(
     directory: &Path,
     server: &mut Watchdog,
     signals: &mut Signals,
-) -> CliResult<(String, Option<[Port; 2]>)> {
+) -> CliResult<(String, [Port; 2])> {
     let reserve = || Port::reserve().map_err(|error| server_failure(&format!("no free port: {error}")));
     let (client, peer) = (port.map_or_else(reserve, reserve_chosen)?, reserve()?);
     let mut flags = Membership::single(&client, &peer).flags("http", &client, &peer, directory, TIMING);
@@ -124,8 +124,6 @@ async fn start(
     let address = client.address().to_string();
     let command = [etcd.as_os_str().to_owned()].into_iter().chain(flags.into_iter().map(OsString::from)).collect();
     let variables = env_var_names("ETCD_").map(|name| (name, None)).collect();
-    // Only Linux lets etcd listen while the sockets that reserve its ports are still open.
-    let ports = cfg!(target_os = "linux").then_some([client, peer]);
     server.start(Program { command, variables, log: Some(directory.join(LOG_FILE)) }, None).await?;
     let deadline = Instant::now() + START_TIMEOUT;
     let answers = async {
@@ -141,7 +139,7 @@ async fn start(
         answers = signals.interruptible(answers) => answers?,
         end = server.wait() => return Err(startup_failure(end, directory)),
     }
-    Ok((address, ports))
+    Ok((address, [client, peer]))
 }
 
 /// Reserves the port of `--port`.

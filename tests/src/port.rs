@@ -24,5 +24,5 @@ impl Port {
 /// If there is none.
 pub fn free_port() -> (u16, impl Sized) {
     let port = Port::reserve().expect("a free port");
-    (port.number(), cfg!(target_os = "linux").then_some(port))
+    (port.number(), port)
 }

@@ -27,12 +27,13 @@ pub(crate) fn env_var_names(prefix: &str) -> impl Iterator<Item = String> {
     env::vars_os().filter_map(|(name, _)| name.into_string().ok()).filter(move |name| name.starts_with(prefix))
 }
 
-/// A loopback port that stays reserved while this value exists. A socket is bound to it but never listens. On Linux,
-/// other sockets can bind the same port with SO_REUSEADDR, as etcd does, but the kernel assigns it to no one else. So a
+/// A loopback port that, on Linux, stays reserved while this value exists. A socket is bound to it but never listens.
+/// Other sockets can bind the same port with SO_REUSEADDR, as etcd does, but the kernel assigns it to no one else. So a
 /// killed server can use its port again, and connections are refused until then.
 pub(crate) struct Port {
     address: SocketAddr,
-    _reservation: TcpSocket,
+    /// None on other systems, where the socket would keep etcd from listening.
+    _reservation: Option<TcpSocket>,
 }
 
 impl Port {
@@ -43,7 +44,7 @@ impl Port {
     /// Reserves this port, or a free one if it is 0. Fails if a program listens on it.
     pub(crate) fn reserve_number(number: u16) -> io::Result<Port> {
         let socket = bind(number)?;
-        Ok(Port { address: socket.local_addr()?, _reservation: socket })
+        Ok(Port { address: socket.local_addr()?, _reservation: cfg!(target_os = "linux").then_some(socket) })
     }
 
     pub(crate) fn address(&self) -> SocketAddr {

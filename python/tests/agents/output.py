@@ -4,6 +4,9 @@ import json
 import sys
 import time
 
+# The clock of tests/src/clock.rs. Only Linux has the first.
+CLOCK = getattr(time, "CLOCK_BOOTTIME", time.CLOCK_MONOTONIC)
+
 
 def emit(event, **fields):
     # A single write, because handlers print from their own threads.
@@ -12,7 +15,7 @@ def emit(event, **fields):
 
 
 def boottime_ns():
-    return time.clock_gettime_ns(time.CLOCK_BOOTTIME)
+    return time.clock_gettime_ns(CLOCK)
 
 
 def emit_failure(what, error):

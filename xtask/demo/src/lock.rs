@@ -30,7 +30,7 @@ pub(crate) async fn run(
         ("etcd", environment.etcd_description.as_str()),
         ("lock", &description),
         ("workers", &workers_description),
-        ("time", "seconds on CLOCK_BOOTTIME, which all processes share; each process measures its own events"),
+        ("time", "seconds on a clock that all processes share; each process measures its own events"),
     ];
     if !missing_languages.is_empty() {
         parameters.insert(3, ("missing", missing_languages));

@@ -197,7 +197,7 @@ impl Worker {
     }
 }
 
-/// The time of an event as the worker measured it. All processes use the same clock, CLOCK_BOOTTIME.
+/// The time of an event as the worker measured it. All processes use the same clock.
 pub(crate) fn event_time(event: &Event) -> Duration {
     event.body["at_ns"].as_u64().map_or(event.at, Duration::from_nanos)
 }
