@@ -41,9 +41,12 @@ set(static "${prefix}/lib/libgocore_etcd.a")
 if(APPLE)
   set(shared "${prefix}/lib/libgocore_etcd.${version}.dylib")
   set(soname libgocore_etcd.0.dylib)
+  # CMake gives a program an rpath only if it knows that the library's name needs one.
+  set(loaded_name "@rpath/${soname}")
 else()
   set(shared "${prefix}/lib/libgocore_etcd.so.${version}")
   set(soname libgocore_etcd.so.0)
+  set(loaded_name "${soname}")
 endif()
 
 file(GLOB_RECURSE sources CONFIGURE_DEPENDS core/src/* ffi/* include/* xtask/src/* xtask/release/src/*)
@@ -58,7 +61,9 @@ add_custom_command(
 add_custom_target(gocore_etcd_build ALL DEPENDS "${shared}" "${static}")
 
 add_library(gocore_etcd::gocore_etcd SHARED IMPORTED GLOBAL)
-set_target_properties(gocore_etcd::gocore_etcd PROPERTIES IMPORTED_LOCATION "${shared}" IMPORTED_SONAME "${soname}")
+set_target_properties(gocore_etcd::gocore_etcd PROPERTIES
+  IMPORTED_LOCATION "${shared}"
+  IMPORTED_SONAME "${loaded_name}")
 add_library(gocore_etcd::static STATIC IMPORTED GLOBAL)
 set_target_properties(gocore_etcd::static PROPERTIES
   IMPORTED_LOCATION "${static}"

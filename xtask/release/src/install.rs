@@ -127,6 +127,8 @@ impl Installer {
         let to_prefix = vec![".."; Path::new(&self.lib).components().count()].join("/");
         let text = text.replace("@VERSION@", VERSION).replace("@STATIC_LIBS@", libs).replace("@PREFIX@", &to_prefix);
         let [file, soname, _] = shared_library_names();
+        // CMake gives a program an rpath only if it knows that the library's name needs one.
+        let soname = if cfg!(target_os = "macos") { format!("@rpath/{soname}") } else { soname };
         let text = text.replace("@SHARED@", &file).replace("@SONAME@", &soname);
         let text = text.replace("@URL@\n", &crate::repository::line("URL:"));
         self.text(&text, &format!("{}/{dir}/{name}", self.lib))

@@ -158,6 +158,23 @@ fn without_cargo_or_for_another_machine_it_says_to_use_an_archive() {
     }
 }
 
+/// It only generates the build. The variables are those that CMake would find on a Mac.
+#[test]
+fn on_macos_a_program_gets_the_rpath_of_the_library() {
+    needs!(Program("cmake"));
+    let project = Project::new("set(CMAKE_CROSSCOMPILING OFF)");
+    let macos = ["-DCMAKE_SYSTEM_NAME=Darwin", "-DCMAKE_SYSTEM_VERSION=24.6.0", "-DCMAKE_C_COMPILER_FORCED=ON"];
+    let mut cmake = project.configure_with(root(), &macos);
+    let mut write_tool = Command::new("sh");
+    write_tool.args(["-c", r"printf '#!/bin/sh\necho 15.7\n' >sw_vers && chmod +x sw_vers"]).current_dir(&project.0);
+    run_successfully(write_tool);
+    cmake.env("PATH", format!("{}:{}", std::env::var("PATH").expect("set"), project.0.path().display()));
+    cmake.args(["-GUnix Makefiles", "-DCMAKE_INSTALL_NAME_TOOL=true"]);
+    run_successfully(cmake);
+    let link = fs::read_to_string(project.path("build/CMakeFiles/program.dir/link.txt")).expect("generated");
+    assert!(link.contains("-rpath"), "{link}");
+}
+
 #[test]
 fn the_static_target_has_the_same_libraries_as_that_of_an_archive() {
     let text = fs::read_to_string(root().join("CMakeLists.txt")).expect("it is committed");
