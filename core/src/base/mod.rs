@@ -11,6 +11,7 @@ pub(crate) mod duration;
 pub(crate) mod error;
 pub(crate) mod escape;
 pub(crate) mod event_stream;
+pub(crate) mod host;
 pub(crate) mod key_parts;
 pub(crate) mod keyspace;
 pub(crate) mod loss_reason;

@@ -6,6 +6,7 @@ use std::time::{Duration, SystemTime};
 
 use serde::{Deserialize, Serialize};
 
+use crate::base::host;
 use crate::base::time::unix_seconds;
 
 /// The last second of the year 9999. The date types of other programming languages end there.
@@ -28,12 +29,11 @@ pub(crate) struct Process {
 impl Process {
     /// This process.
     pub(crate) fn current() -> Self {
-        let host = std::fs::read_to_string("/proc/sys/kernel/hostname").unwrap_or_default();
         let program = PROGRAM_NAME.get().cloned().unwrap_or_else(|| {
             let path = std::env::current_exe().unwrap_or_default();
             path.file_name().unwrap_or_default().to_string_lossy().into_owned()
         });
-        Self { host: host.trim().to_owned(), pid: std::process::id(), program, since: unix_seconds() }
+        Self { host: host::name(), pid: std::process::id(), program, since: unix_seconds() }
     }
 
     /// Sets the name of this program, in place of that of its executable. Only the first call has an effect.

@@ -13,6 +13,7 @@ use futures_util::future::join;
 
 use super::log::{Addition, HistoryOptions, Log, Record};
 use crate::base::error::{Error, ErrorKind, Result};
+use crate::base::host;
 use crate::base::keyspace::Keyspace;
 use crate::base::sync::locked;
 use crate::base::time::unix_seconds;
@@ -114,8 +115,7 @@ impl HistoryRecorder {
 
 fn author(etcd_user: Option<&str>) -> (String, String) {
     let login = || ["USER", "LOGNAME"].iter().find_map(|name| std::env::var(name).ok()).or_else(process_owner);
-    let host = std::fs::read_to_string("/proc/sys/kernel/hostname").or_else(|_| std::env::var("HOSTNAME"));
-    (etcd_user.map(str::to_owned).or_else(login).unwrap_or_default(), host.unwrap_or_default().trim().to_owned())
+    (etcd_user.map(str::to_owned).or_else(login).unwrap_or_default(), host::name())
 }
 
 /// The name of the process's user on Linux, where containers often have no variable with it.
