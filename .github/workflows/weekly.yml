@@ -27,8 +27,10 @@ jobs:
       # For the newest CPython and the free-threaded one.
       - uses: mamba-org/setup-micromamba@v2
       - run: sudo apt-get install --yes abigail-tools clang fish libfmt-dev libgrpc++-dev valgrind zsh
-      # For AddressSanitizer.
+      # For AddressSanitizer, and for the new layout of cargo's build folder.
       - run: rustup toolchain install nightly --profile minimal --no-self-update
+      - name: Choose and print the seeds of this run
+        run: printf '%s\n' {PROPTEST_RNG_SEED,GOCORE_ETCD_SEED}="$GITHUB_RUN_ID" | tee --append "$GITHUB_ENV"
       - run: cargo xtask test --all
 
   demo-on-macos:

@@ -1,7 +1,6 @@
 //! Reproducible random numbers: one seed per test process, and the number of rounds of random scenarios.
 
 use std::env;
-use std::sync::LazyLock;
 
 /// The environment variable with the seed. `cargo xtask soak` sets it.
 pub const SEED: &str = "GOCORE_ETCD_SEED";
@@ -11,13 +10,11 @@ pub const ROUNDS: &str = "GOCORE_ETCD_ROUNDS";
 /// The environment variable with the number of faults in the random election test. `cargo xtask soak` sets it.
 pub const FAULTS: &str = "GOCORE_ETCD_FAULTS";
 
-/// The seed of this process: `$GOCORE_ETCD_SEED`, or a random one. It is printed, so the output of a failed test
-/// contains it.
+/// The seed of this process: `$GOCORE_ETCD_SEED`, or 1. It is printed, so the output of a failed test contains it.
 pub fn seed() -> u64 {
-    static CHOSEN: LazyLock<u64> =
-        LazyLock::new(|| number(SEED).unwrap_or_else(|| fastrand::u64(..u64::from(u32::MAX))));
-    println!("{SEED}={}", *CHOSEN);
-    *CHOSEN
+    let seed = number(SEED).unwrap_or(1);
+    println!("{SEED}={seed}");
+    seed
 }
 
 /// A generator that depends only on the seed and on `scenario`, so the order of the tests does not matter.
@@ -46,4 +43,17 @@ fn count(name: &str, default: u32) -> u32 {
 fn number(name: &str) -> Option<u64> {
     let text = env::var(name).ok()?;
     Some(text.parse().unwrap_or_else(|_| panic!("{name}={text} is not a number")))
+}
+
+#[cfg(test)]
+mod tests {
+    use proptest::prelude::{Strategy, any};
+    use proptest::strategy::ValueTree;
+    use proptest::test_runner::TestRunner;
+
+    #[test]
+    fn two_runs_of_a_property_test_get_the_same_cases() {
+        let first_case = || any::<u128>().new_tree(&mut TestRunner::default()).expect("a value").current();
+        assert_eq!(first_case(), first_case());
+    }
 }

@@ -40,6 +40,7 @@ pub(crate) fn run(options: &Options) -> Result<()> {
         let mut test = cargo(&["test", "--locked", "--quiet", "--test", "*"]);
         test.env("ETCD_BIN", &path).env("RUST_TEST_THREADS", THREADS).env("no_proxy", no_proxy());
         test.env("GOCORE_ETCD_SEED", seed.to_string()).env("GOCORE_ETCD_ROUNDS", ROUNDS);
+        test.env("PROPTEST_RNG_SEED", seed.to_string());
         test.env("GOCORE_ETCD_FAULTS", FAULTS).env("GOCORE_ETCD_EXITS", EXITS);
         run_command(test).with_context(|| {
             format!("iteration {} (again: cargo xtask soak --minutes 0 --seed {seed})", iterations + 1)
