@@ -91,14 +91,17 @@ impl ClaimedTerms {
         }
     }
 
-    /// Checks that no two candidates believed at the same time that they led.
-    fn verify(&self) {
+    /// The token of the first candidate that believed that it led while an earlier one still did.
+    fn first_overlap(&self) -> Option<i64> {
         let mut last_until = 0;
         // Later leaders have higher fencing tokens.
-        for (token, (identity, from, until)) in &self.0 {
-            assert!(*from > last_until, "{identity} ({token}) led before an earlier leader had ended: {self:?}");
+        for (token, (_, from, until)) in &self.0 {
+            if *from <= last_until {
+                return Some(*token);
+            }
             last_until = last_until.max(*until);
         }
+        None
     }
 }
 
@@ -228,9 +231,10 @@ fn verify(history: &History, claimed_terms: &ClaimedTerms) {
         history.journal.len(),
         history.leaders.len()
     );
+    let overlap = claimed_terms.first_overlap();
     // Before etcd 3.4.38, 3.5.23 and 3.6.5, bugs in leases can cause two leaders.
-    if !Etcd::find().has_lease_fixes() {
+    if overlap.is_some() && !Etcd::find().has_lease_fixes() {
         return not_checked("leaders", "this etcd lacks the lease fixes");
     }
-    claimed_terms.verify();
+    assert_eq!(overlap, None, "this token led before an earlier leader had ended: {claimed_terms:?}");
 }

@@ -56,11 +56,12 @@ async fn a_holder_in_a_black_hole_knows_before_the_server_gives_the_lock_away() 
     // If the machine stalls for a TTL, a lock is lost even without the fault. Most must be lost because of the fault.
     let by_the_fault = verdicts.iter().filter(|(by_the_fault, _)| *by_the_fault).count();
     assert!(by_the_fault * 2 > verdicts.len(), "only {by_the_fault} locks were lost by the fault");
+    let all_knew_in_time = verdicts.iter().all(|(_, in_time)| *in_time);
     // etcd before 3.4.38, 3.5.23 and 3.6.5 has lease bugs with which any lock can fail.
-    if !Etcd::find().has_lease_fixes() {
+    if !all_knew_in_time && !Etcd::find().has_lease_fixes() {
         return not_checked("a holder in a black hole", "this etcd lacks the lease fixes");
     }
-    assert!(verdicts.iter().all(|(_, in_time)| *in_time), "the server had given a lock away before its holder knew");
+    assert!(all_knew_in_time, "the server had given a lock away before its holder knew");
 }
 
 #[tokio::test]
