@@ -77,6 +77,6 @@ pub use port::free_port;
 pub use process::Agent;
 pub use proxy::{Mode, Proxy};
 pub use server::{Auth, Server, ServerOptions, Token};
-pub use skip::{not_checked, skip_or_fail_in_ci};
+pub use skip::{not_checked, omit_or_fail_in_ci, skip_or_fail_in_ci};
 pub use tls::Pki;
 pub use trace::Log;

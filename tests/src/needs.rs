@@ -15,7 +15,7 @@ use std::sync::{Arc, Mutex, OnceLock};
 use std::{fs, thread};
 
 use crate::python::Python;
-use crate::{Etcd, go, skip_or_fail_in_ci};
+use crate::{Etcd, go, omit_or_fail_in_ci, skip_or_fail_in_ci};
 
 /// Returns from the test unless the machine has each [`Need`](crate::needs::Need).
 #[macro_export]
@@ -80,6 +80,11 @@ impl Need {
     /// If it is missing with `CI=true`, see [`skip_or_fail_in_ci`].
     pub fn skips_test(self) -> bool {
         self.missing().inspect(|why| skip_or_fail_in_ci(&current_test(), why)).is_some()
+    }
+
+    /// As [`Need::skips_test`], if the test goes on without a part.
+    pub fn omits_part(self) -> bool {
+        self.missing().inspect(|why| omit_or_fail_in_ci(&format!("a part of {}", current_test()), why)).is_some()
     }
 
     fn try_out(self) -> Option<String> {

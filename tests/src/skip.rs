@@ -1,22 +1,33 @@
 //! Reports tests that were not run or not checked, so that a run never omits them silently.
+//!
+//! A test that is *skipped* does not count as passed. One that only *omits* a part does. A test that only `--all` runs
+//! needs none of this: it is `#[ignore = "…"]`.
 
+use std::cell::Cell;
 use std::env;
-use std::fs::OpenOptions;
-use std::io::Write;
 
-/// The environment variable with the file that collects these reports. `cargo xtask test` prints them at the end.
-pub const REPORT_FILE_VARIABLE: &str = "GOCORE_ETCD_NOT_RUN";
+pub use gocore_etcd_release::test_report::REPORT_FILE_VARIABLE;
+use gocore_etcd_release::test_report::{Report, Totals};
 
-/// If this environment variable is set, tests that are omitted by default run too. `cargo xtask test --all` sets it.
+/// If this environment variable is set, tests omit no long parts. `cargo xtask test --all` sets it.
 pub const RUN_ALL_ENV_VAR: &str = "GOCORE_ETCD_ALL";
 
 const ALLOWED_SKIPS: &str = include_str!("../data/allowed_skips.txt");
 
-/// Reports that `what` was not run because of `why`. The caller must return afterwards.
+/// Reports that the current test, `what`, was not run because of `why`. The caller must return afterwards.
 ///
 /// # Panics
 /// With `CI=true`, unless `tests/data/allowed_skips.txt` lists it.
 pub fn skip_or_fail_in_ci(what: &str, why: &str) {
+    omit_or_fail_in_ci(what, why);
+    count_as_skipped();
+}
+
+/// Reports that `what`, a part of the current test, was not run because of `why`.
+///
+/// # Panics
+/// As [`skip_or_fail_in_ci`].
+pub fn omit_or_fail_in_ci(what: &str, why: &str) {
     let message = format!("{what}: {why}");
     let mut allowed = ALLOWED_SKIPS.lines().filter(|line| !line.is_empty() && !line.starts_with('#'));
     assert!(
@@ -32,23 +43,42 @@ pub fn runs_slow_tests() -> bool {
     env::var_os(RUN_ALL_ENV_VAR).is_some()
 }
 
-/// Whether to omit `what`, a test that takes long. If so, this reports it, and the caller must return.
-pub fn skips_long_test(what: &str) -> bool {
+/// Whether to omit `what`, a part of a test that only `--all` runs. If so, this reports it.
+pub fn omits_long_part(what: &str) -> bool {
     if !runs_slow_tests() {
         record(&format!("{what}: takes long; `cargo xtask test --all` runs it"));
     }
     !runs_slow_tests()
 }
 
-/// Whether to omit `what`, a test that takes long and that CI runs. If so, this reports it, and the caller must return.
+/// Whether to omit `what`, a part of a test that CI and `--all` run. If so, this reports it.
+pub fn omits_long_part_outside_ci(what: &str) -> bool {
+    let omits = !is_ci() && !runs_slow_tests();
+    if omits {
+        record(&format!("{what}: takes long; `CI=true` or `--all` runs it"));
+    }
+    omits
+}
+
+/// Whether to skip `what`, a test that CI and `--all` run. If so, this reports it, and the caller must return.
 pub fn skips_long_test_outside_ci(what: &str) -> bool {
-    !is_ci() && skips_long_test(what)
+    let skips = omits_long_part_outside_ci(what);
+    if skips {
+        count_as_skipped();
+    }
+    skips
 }
 
 /// Reports that `what` was run but its result was not checked because of `why`, for example with an etcd that lacks the
-/// fixes for bugs in the expiry of leases. This is allowed in CI too.
+/// fixes for bugs in the expiry of leases. The test counts as skipped. This is allowed in CI too.
 pub fn not_checked(what: &str, why: &str) {
     record(&format!("{what}: run, not checked: {why}"));
+    count_as_skipped();
+}
+
+/// Adds the tests of a run of pytest, which has printed `output`, to the totals.
+pub fn count_pytest(output: &str) {
+    add_totals(Totals::parse(output.lines().last().unwrap_or_default()));
 }
 
 /// Whether `CI=true`.
@@ -56,16 +86,25 @@ pub fn is_ci() -> bool {
     env::var_os("CI").is_some_and(|value| value == "true")
 }
 
+fn count_as_skipped() {
+    thread_local! {
+        /// Each test has a thread of its own.
+        static IS_COUNTED: Cell<bool> = const { Cell::new(false) };
+    }
+    if !IS_COUNTED.replace(true) {
+        add_totals(Totals { passed: -1, failed: 0, skipped: 1 });
+    }
+}
+
+fn add_totals(totals: Totals) {
+    if let Some(report) = Report::from_env() {
+        report.add_totals(totals).expect("the report can be written");
+    }
+}
+
 fn record(line: &str) {
     eprintln!("not run: {line}");
-    let Some(path) = env::var_os(REPORT_FILE_VARIABLE) else { return };
-    // Several test processes append to this file, so each line is written with a single write.
-    let written = OpenOptions::new()
-        .create(true)
-        .append(true)
-        .open(&path)
-        .and_then(|mut file| file.write_all(format!("{line}\n").as_bytes()));
-    if let Err(error) = written {
-        panic!("{REPORT_FILE_VARIABLE}={}: {error}", path.to_string_lossy());
+    if let Some(report) = Report::from_env() {
+        report.add_not_run(line).expect("the report can be written");
     }
 }

@@ -78,7 +78,7 @@ fn main() -> ExitCode {
         Command::Docs => site::build().map(|site| println!("{}", site.join("index.html").display())),
         Command::Header(forwarded) => run::program("header", "dev", &forwarded.args),
         // clap would drop a `--` that comes first, and cargo needs it.
-        Command::Test(_) => test::run(&typed_args()),
+        Command::Test(_) => return test::run(&typed_args()).unwrap_or_else(failure),
         Command::Simulate(forwarded) => simulate::run(&forwarded.args),
         Command::Fuzz(options) => fuzz::run(&options),
         Command::Soak(options) => soak::run(&options),
@@ -87,13 +87,12 @@ fn main() -> ExitCode {
         Command::Dist(options) => dist::run(options),
         Command::Bench(_) => run::program("bench", "bench", &typed_args()),
     };
-    match outcome {
-        Ok(()) => ExitCode::SUCCESS,
-        Err(error) => {
-            eprintln!("xtask: {error:#}");
-            ExitCode::FAILURE
-        }
-    }
+    outcome.map_or_else(failure, |()| ExitCode::SUCCESS)
+}
+
+fn failure(error: anyhow::Error) -> ExitCode {
+    eprintln!("xtask: {error:#}");
+    ExitCode::FAILURE
 }
 
 /// The arguments after the name of the command.

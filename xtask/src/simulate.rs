@@ -6,6 +6,8 @@
 
 mod mutated_core;
 
+use std::process::Command;
+
 use anyhow::Result;
 use gocore_etcd_release::cargo::cargo;
 use gocore_etcd_release::paths::workspace;
@@ -22,28 +24,28 @@ const FLAGS: &str = "--cfg simulation --cfg tokio_unstable --cfg getrandom_backe
 /// simulation's tests.
 pub(crate) fn run(args: &[String]) -> Result<()> {
     match args {
-        [first, args @ ..] if first == "--test" => run_cargo("test", &["--"], args),
-        _ => run_cargo("run", &["--quiet", "--bin", "simulate", "--"], args),
+        [first, args @ ..] if first == "--test" => run_command(prepared_cargo("test", &["--"], args)?),
+        _ => run_command(prepared_cargo("run", &["--quiet", "--bin", "simulate", "--"], args)?),
     }
 }
 
-/// Runs the tests of the simulation.
-pub(crate) fn test() -> Result<()> {
-    run_cargo("test", &[], &[])
+/// The command that runs the tests of the simulation.
+pub(crate) fn test_command() -> Result<Command> {
+    prepared_cargo("test", &[], &[])
 }
 
 /// Runs the lints. They need the simulation's compiler flags, without which the crate is empty.
 pub(crate) fn check() -> Result<()> {
-    run_cargo("clippy", &["--all-targets", "--", "-D", "warnings"], &[])
+    run_command(prepared_cargo("clippy", &["--all-targets", "--", "-D", "warnings"], &[])?)
 }
 
-/// Updates the copy of the core, and runs a command of cargo for the simulation.
-fn run_cargo(command: &str, options: &[&str], args: &[String]) -> Result<()> {
+/// Updates the copy of the core, and returns a command of cargo for the simulation.
+fn prepared_cargo(command: &str, options: &[&str], args: &[String]) -> Result<Command> {
     let copy = format!("{TARGET}/workspace");
     mutated_core::prepare(&workspace(), &workspace().join(&copy))?;
     let manifest = format!("{copy}/Cargo.toml");
     let mut cargo = cargo(&[command, "--manifest-path", &manifest, "--locked", "--profile", "simulation"]);
     cargo.args(["--package", PACKAGE]).args(options).args(args);
     cargo.env("RUSTFLAGS", FLAGS).env("CARGO_TARGET_DIR", TARGET);
-    run_command(cargo)
+    Ok(cargo)
 }

@@ -1,22 +1,26 @@
-//! `cargo xtask test`: runs all tests against a real etcd, in one build. At the end it lists the failed tests and what
-//! was not run.
+//! `cargo xtask test`: runs all tests against a real etcd, in one build. At the end it lists the failed tests, what
+//! was not run, and the totals.
 
 mod failures;
 mod programs;
+mod results;
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::process::Command;
-use std::{env, fs};
+use std::env;
+use std::process::{Command, ExitCode};
 
 use anyhow::Result;
 use gocore_etcd_release::cargo::cargo;
+use gocore_etcd_release::test_report::{REPORT_FILE_VARIABLE, Report};
 
+use self::results::Results;
 use crate::etcd::Etcd;
-use crate::run::run_command;
 use crate::simulate;
 
 /// The flag that also runs the tests that take long and check special cases.
 const ALL: &str = "--all";
+/// The flag of a test program that runs these tests.
+const INCLUDE_IGNORED: &str = "--include-ignored";
 
 /// How many tests run at the same time. More than there are cores, because tests mostly wait, for example for a lease
 /// to expire or a leader to be elected.
@@ -26,14 +30,15 @@ pub(crate) const THREADS: &str = "6";
 /// `--all`, three of them share the cores, and one builds the library with sanitizers.
 const TIMEOUT_COMMAND: [&str; 4] = ["timeout", "--foreground", "--kill-after=10", "4500"];
 
-pub(crate) fn run(args: &[String]) -> Result<()> {
+pub(crate) fn run(args: &[String]) -> Result<ExitCode> {
     let all = env::var_os("GOCORE_ETCD_ALL").is_some() || args.iter().any(|arg| arg == ALL);
     let args: Vec<_> = args.iter().filter(|arg| *arg != ALL).cloned().collect();
     let Etcd { path, description: etcd } = Etcd::find()?;
     println!("{etcd}");
-    let not_run = tempfile::NamedTempFile::new()?;
+    let report_dir = tempfile::tempdir()?;
+    let report = Report(report_dir.path().join("not-run"));
     let with_env = |mut test: Command| {
-        test.env("ETCD_BIN", &path).env("RUST_TEST_THREADS", THREADS).env("GOCORE_ETCD_NOT_RUN", not_run.path());
+        test.env("ETCD_BIN", &path).env("RUST_TEST_THREADS", THREADS).env(REPORT_FILE_VARIABLE, &report.0);
         test.env("no_proxy", no_proxy());
         if all {
             test.env("GOCORE_ETCD_ALL", "1");
@@ -43,21 +48,44 @@ pub(crate) fn run(args: &[String]) -> Result<()> {
     // A shell starts jobs in the background with SIGINT ignored. Programs that the tests interrupt would inherit that.
     // SAFETY: plain system call, without a handler.
     unsafe { libc::signal(libc::SIGINT, libc::SIG_DFL) };
-    let (tested, failures) =
-        if args.is_empty() { programs::all(with_env)? } else { programs::selected(with_env(command(&args))) };
-    print!("{failures}");
-    let skipped = fs::read_to_string(not_run.path())?;
-    println!("{etcd}; {}", summary(&args, failures.any_was_run(), &skipped));
-    if (all || env::var_os("CI").is_some_and(|ci| ci == "true")) && args.is_empty() {
+    let mut results = Results::default();
+    let mut tested = if args.is_empty() {
+        programs::all(with_env, all, &mut results)
+    } else {
+        let args = if all { with_ignored_tests(&args) } else { args.clone() };
+        programs::selected(with_env(command(&args)), &mut results)
+    };
+    let any_was_run = results.failures.any_was_run();
+    // It names commands of `cargo xtask test`, which do not run the following tests.
+    let failures = results.failures.to_string();
+    if (all || env::var_os("CI").is_some_and(|ci| ci == "true")) && args.is_empty() && any_was_run {
         // The simulation and the benchmark are built separately, so their tests run separately.
-        return tested.and(simulate::test()).and(run_command(cargo(&[
-            "test",
-            "--locked",
-            "--package",
-            "gocore-etcd-bench",
-        ])));
+        for test in [simulate::test_command(), Ok(cargo(&["test", "--locked", "--package", "gocore-etcd-bench"]))] {
+            tested = tested.and(test.and_then(|test| programs::selected(test, &mut results)));
+        }
     }
-    tested
+    print!("{failures}");
+    if let Err(error) = &tested {
+        eprintln!("xtask: {error:#}");
+    }
+    let (not_run, corrections) = report.read()?;
+    results.totals += corrections;
+    println!("{etcd}; {}", summary(&args, any_was_run, &(not_run + &results.ignored)));
+    println!("{}", results.totals);
+    Ok(if tested.is_ok() { ExitCode::SUCCESS } else { ExitCode::FAILURE })
+}
+
+/// The arguments of `cargo test` that select the same tests, and run the ignored ones too.
+fn with_ignored_tests(args: &[String]) -> Vec<String> {
+    let has = |flag: &str| args.iter().any(|arg| arg == flag);
+    let mut args = args.to_vec();
+    if !has("--") {
+        args.push("--".to_owned());
+    }
+    if !has("--ignored") && !has(INCLUDE_IGNORED) {
+        args.push(INCLUDE_IGNORED.to_owned());
+    }
+    args
 }
 
 /// The hosts that the tests reach without a proxy: those of the user, and the tests' own servers. Downloads still use it.

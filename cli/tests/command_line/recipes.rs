@@ -6,7 +6,7 @@ use std::process::Command;
 use gocore_etcd_tests::documents::blocks_of;
 use gocore_etcd_tests::fixtures::WAIT_TIMEOUT;
 use gocore_etcd_tests::needs::Need;
-use gocore_etcd_tests::{eventually, skip_or_fail_in_ci};
+use gocore_etcd_tests::{eventually, omit_or_fail_in_ci};
 
 use crate::shell::{Job, Shell};
 
@@ -21,7 +21,7 @@ async fn the_unit_for_systemd_registers_the_program_while_it_runs() {
     let file = folder.path().join("billing.service");
     fs::write(&file, &unit).unwrap();
     if let Some(why) = Need::Program("systemd-analyze").missing() {
-        skip_or_fail_in_ci("the syntax of the unit for systemd", &why);
+        omit_or_fail_in_ci("the syntax of the unit for systemd", &why);
     } else {
         let checked = Command::new("systemd-analyze").arg("verify").arg(&file).output().unwrap();
         let stderr = String::from_utf8_lossy(&checked.stderr).into_owned();

@@ -9,7 +9,6 @@ use std::process::Command;
 use gocore_etcd_release::paths;
 use gocore_etcd_tests::c::Library;
 use gocore_etcd_tests::cargo::{build_files, remove_package_env};
-use gocore_etcd_tests::skip::skips_long_test;
 use gocore_etcd_tests::{Server, needs, skip_or_fail_in_ci};
 
 use crate::fixtures::{compile_with, root, run, run_successfully};
@@ -35,10 +34,8 @@ fn build_instrumented_library() -> PathBuf {
 }
 
 #[tokio::test]
+#[ignore = "takes long; `cargo xtask test --all` runs it"]
 async fn address_sanitizer_finds_nothing_in_the_programs_and_in_the_library() {
-    if skips_long_test("AddressSanitizer over the C programs") {
-        return;
-    }
     needs!(Sanitizer("address"), Command(&["rustup", "run", "nightly", "rustc", "--version"]));
     if !cfg!(all(target_arch = "x86_64", target_env = "gnu")) {
         return skip_or_fail_in_ci("AddressSanitizer over the C programs", "needs x86-64 and glibc");

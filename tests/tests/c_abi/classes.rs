@@ -3,10 +3,11 @@
 use std::collections::HashSet;
 use std::fs;
 
+use gocore_etcd_tests::needs;
 use gocore_etcd_tests::needs::Need;
-use gocore_etcd_tests::skip::skips_long_test;
+use gocore_etcd_tests::skip::omits_long_part;
 
-use crate::fixtures::{check_unless_cached, compiler, has_cplusplus, root, run_successfully};
+use crate::fixtures::{check_unless_cached, compiler, root, run_successfully};
 use crate::header::{assert_compiles, declarations, header};
 
 /// The parts of `gocore_etcd.hpp`, by the names with which a program may include them.
@@ -25,12 +26,10 @@ fn read(name: &str) -> String {
 
 #[test]
 fn each_header_compiles_alone_with_and_without_exceptions() {
-    if !has_cplusplus() {
-        return;
-    }
+    needs!(Cplusplus);
     check_unless_cached("alone", file!(), || {
         let dir = tempfile::tempdir().expect("a directory");
-        let parts = if skips_long_test("each part of the C++ header alone") { Vec::new() } else { parts() };
+        let parts = if omits_long_part("each part of the C++ header alone") { Vec::new() } else { parts() };
         let parts = parts.iter().map(|part| (part.as_str(), "c++17"));
         let whole = ["c++17", "c++23"].map(|standard| ("gocore_etcd.hpp", standard));
         for (header, standard) in parts.chain(whole) {
@@ -47,9 +46,7 @@ fn each_header_compiles_alone_with_and_without_exceptions() {
 /// The rule stands above `Handle` in handle.hpp.
 #[test]
 fn a_program_with_one_lock_compiles_no_containers_that_it_can_do_without() {
-    if !has_cplusplus() {
-        return;
-    }
+    needs!(Cplusplus);
     check_unless_cached("containers", file!(), || {
         let mut command = compiler("g++", "c++17");
         command.args(["-fsyntax-only", "-fdump-tree-original=stdout", "-include", "gocore_etcd.hpp"]);
@@ -112,13 +109,11 @@ const CORRECT_USES: &str = r#"
 
 #[test]
 fn a_compiler_warns_of_each_statement_that_discards_what_it_has_acquired() {
-    if !has_cplusplus() {
-        return;
-    }
+    needs!(Cplusplus);
     let mut compilers = vec!["g++"];
     match Need::Program("clang++").missing() {
         None => compilers.push("clang++"),
-        Some(why) => gocore_etcd_tests::skip_or_fail_in_ci("clang's warnings of discarded results", &why),
+        Some(why) => gocore_etcd_tests::omit_or_fail_in_ci("clang's warnings of discarded results", &why),
     }
     check_unless_cached("discards", file!(), || {
         let dir = tempfile::tempdir().expect("a directory");
@@ -181,9 +176,7 @@ void use(const Client &client, const Lock &lock, const Leadership &leadership, c
 
 #[test]
 fn calls_work_on_const_objects_and_with_an_error_after_the_required_arguments() {
-    if !has_cplusplus() {
-        return;
-    }
+    needs!(Cplusplus);
     check_unless_cached("short_calls", file!(), || {
         let dir = tempfile::tempdir().expect("a directory");
         for exceptions in ["-fexceptions", "-fno-exceptions"] {
@@ -196,9 +189,7 @@ fn calls_work_on_const_objects_and_with_an_error_after_the_required_arguments() 
 
 #[test]
 fn an_older_standard_than_cplusplus_17_gets_one_error() {
-    if !has_cplusplus() {
-        return;
-    }
+    needs!(Cplusplus);
     check_unless_cached("older", file!(), || {
         let dir = tempfile::tempdir().expect("a directory");
         let source = dir.path().join("old.cpp");

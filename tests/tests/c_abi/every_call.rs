@@ -19,7 +19,6 @@ use gocore_etcd_core::ErrorKind;
 use gocore_etcd_tests::fixtures::{SHORT_WAIT, WAIT_TIMEOUT};
 use gocore_etcd_tests::needs::Need;
 use gocore_etcd_tests::python::Python;
-use gocore_etcd_tests::skip::skips_long_test;
 use gocore_etcd_tests::{Agent, Auth, Cluster, ClusterOptions, Proxy, Server, ServerOptions, eventually, not_checked};
 use serde_json::Value;
 use tokio::time::timeout;
@@ -43,7 +42,7 @@ enum Api {
 }
 
 fn apis() -> Vec<Api> {
-    let python = if Need::Python.skips_test() { [].as_slice() } else { &[Api::Python, Api::Asyncio] };
+    let python = if Need::Python.omits_part() { [].as_slice() } else { &[Api::Python, Api::Asyncio] };
     [&[Api::C, Api::CWithCallbacks], python].concat()
 }
 
@@ -274,10 +273,8 @@ async fn every_call_names_a_denial_and_its_key() {
 }
 
 #[tokio::test]
+#[ignore = "takes long; `cargo xtask test --all` runs it"]
 async fn every_call_names_a_missing_quorum() {
-    if skips_long_test("every call without a quorum") {
-        return;
-    }
     assert_no_deviations(all_calls(), async |group| {
         let mut cluster = Cluster::start_with(ClusterOptions::new(3).without_peer_proxies()).await;
         let mut calls = Calls::prepare(group, &cluster.direct_endpoints(), None, 3 * SHORT_TIMEOUT, "quorum").await;
@@ -296,15 +293,13 @@ async fn every_call_names_a_missing_quorum() {
 
 /// The timeout is shorter than the 7 s for which a follower waits for its leader.
 #[tokio::test]
+#[ignore = "takes long; `cargo xtask test --all` runs it"]
 async fn every_call_that_may_be_repeated_succeeds_when_the_leader_of_etcd_freezes() {
     const TIMEOUT: Duration = Duration::from_millis(6500);
     /// An election takes longer only if the votes are split, or the machine stalls.
     const MAX_ELECTION: Duration = Duration::from_millis(2500);
     /// All clients together need more CPU time to find the new leader than a busy machine gives them within the timeout.
     const CALLS_AT_ONCE: usize = 12;
-    if skips_long_test("every call with a frozen leader") {
-        return;
-    }
     assert_no_deviations(all_calls().flat_map(|group| group.split(CALLS_AT_ONCE)), async |group| {
         let cluster = Cluster::start_with(ClusterOptions::new(3).without_peer_proxies()).await;
         let mut calls = Calls::prepare(group, &cluster.direct_endpoints(), None, TIMEOUT, "").await;

@@ -54,9 +54,9 @@ pub(crate) fn check_unless_cached(name: &str, test: &str, check: impl FnOnce()) 
     result.unwrap_or_else(|why| panic!("{why:#}"));
 }
 
-/// Whether C++ programs can be compiled here. If not, each call reports them as not run.
+/// Whether C++ programs can be compiled here. If not, this reports that the test omits them.
 pub(crate) fn has_cplusplus() -> bool {
-    !Need::Cplusplus.skips_test()
+    !Need::Cplusplus.omits_part()
 }
 
 /// Compiles a program of `programs/` (or at an absolute path), and returns the path of the result.

@@ -3,10 +3,11 @@
 use std::process::Command;
 
 use gocore_etcd_tests::debian::unpack_package;
+use gocore_etcd_tests::needs;
 use gocore_etcd_tests::python::Python;
-use gocore_etcd_tests::skip::{skip_or_fail_in_ci, skips_long_test, skips_long_test_outside_ci};
+use gocore_etcd_tests::skip::{skip_or_fail_in_ci, skips_long_test_outside_ci};
 
-use crate::fixtures::{compiler, has_cplusplus, root, run_successfully};
+use crate::fixtures::{compiler, root, run_successfully};
 
 fn compile_and_run(mut compiler: Command) {
     let dir = tempfile::tempdir().expect("a directory");
@@ -18,7 +19,8 @@ fn compile_and_run(mut compiler: Command) {
 #[test]
 fn by_fmt() {
     let what = "durations with fmt, which must be downloaded";
-    if !has_cplusplus() || skips_long_test_outside_ci(what) {
+    needs!(Cplusplus);
+    if skips_long_test_outside_ci(what) {
         return;
     }
     match unpack_package("libfmt-dev", "./usr/include") {
@@ -33,10 +35,8 @@ fn by_fmt() {
 
 /// With the clang and libc++ in PyPI's ziglang, because gcc has `std::format` only since version 13.
 #[test]
+#[ignore = "takes long; `cargo xtask test --all` runs it"]
 fn by_the_standard_library() {
-    if skips_long_test("durations with std::format") {
-        return;
-    }
     let mut compiler = Python::with_zig().expect("ziglang is installed").command();
     compiler.args(["-m", "ziglang", "c++", "-std=c++20", "-I"]).arg(root().join("include"));
     compile_and_run(compiler);

@@ -14,7 +14,6 @@ use gocore_etcd_release::library::Library;
 use gocore_etcd_release::platform::host;
 use gocore_etcd_tests::c::compile_if_changed;
 use gocore_etcd_tests::needs::Need;
-use gocore_etcd_tests::skip::skips_long_test;
 use gocore_etcd_tests::{Server, needs, skip_or_fail_in_ci};
 
 use crate::fixtures::{
@@ -63,7 +62,7 @@ impl Installation {
         let mut tool = Command::new("pkg-config");
         tool.args(["--static", "--cflags", "--libs", "gocore_etcd"]);
         tool.env("PKG_CONFIG_PATH", self.prefix.join("lib/pkgconfig"));
-        if Need::Program("pkg-config").skips_test() {
+        if Need::Program("pkg-config").omits_part() {
             return None;
         }
         let output = tool.output().expect("pkg-config runs");
@@ -200,10 +199,8 @@ async fn the_static_library_defines_only_its_own_functions_beside_another_librar
 }
 
 #[tokio::test]
+#[ignore = "takes long; `cargo xtask test --all` runs it"]
 async fn memcheck_finds_nothing_in_the_library_with_its_suppressions() {
-    if skips_long_test("memcheck with the installed suppressions") {
-        return;
-    }
     let installed = Installation::new();
     let flags = ["-I", "-L"].into_iter().zip(["include", "lib"]);
     let flags = flags.map(|(flag, directory)| format!("{flag}{}/{directory}", installed.prefix().display()));
@@ -218,10 +215,9 @@ async fn memcheck_finds_nothing_in_the_library_with_its_suppressions() {
 }
 
 #[tokio::test]
+#[ignore = "takes long; `cargo xtask test --all` runs it"]
 async fn a_program_can_be_linked_fully_statically() {
-    if skips_long_test("a program in C without any shared library") {
-        return;
-    }
+    needs!(Program("pkg-config"));
     let installed = Installation::new();
     let Some(flags) = installed.static_flags() else { return };
     let program = installed.compile("examples/c/lock.c", &[vec!["-static".to_owned()], flags].concat());

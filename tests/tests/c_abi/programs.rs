@@ -6,8 +6,7 @@ use std::time::Duration;
 
 use gocore_etcd_core::ErrorKind;
 use gocore_etcd_tests::c::compile_if_changed;
-use gocore_etcd_tests::skip::skips_long_test;
-use gocore_etcd_tests::{Agent, Pki, Proxy, Server, ServerOptions, skip_or_fail_in_ci};
+use gocore_etcd_tests::{Agent, Pki, Proxy, Server, ServerOptions, needs, skip_or_fail_in_ci};
 use serde_json::json;
 
 use crate::fixtures::{
@@ -43,9 +42,8 @@ async fn the_work_of_a_c_program_runs_only_as_leader_and_one_at_a_time() {
 
 #[tokio::test]
 async fn cplusplus_programs_publish_view_create_and_await_keys() {
-    if has_cplusplus() {
-        run_program("own_layout.cpp").await;
-    }
+    needs!(Cplusplus);
+    run_program("own_layout.cpp").await;
 }
 
 #[tokio::test]
@@ -161,9 +159,8 @@ pub(crate) fn memory_checked_programs() -> Vec<&'static str> {
 }
 
 async fn run_cplusplus_program(program: &str) {
-    if has_cplusplus() {
-        run_program(program).await;
-    }
+    needs!(Cplusplus);
+    run_program(program).await;
 }
 
 #[tokio::test]
@@ -210,9 +207,7 @@ async fn cplusplus_programs_share_locks_and_start_jobs_once() {
 #[tokio::test]
 async fn the_result_of_a_job_waits_for_as_long_as_the_caller_says() {
     const TIMEOUT: Duration = Duration::from_secs(120);
-    if !has_cplusplus() {
-        return;
-    }
+    needs!(Cplusplus);
     let server = Server::plain().await;
     let proxy = Proxy::start(server.address());
     let mut program = Agent::spawn(compile("job_outage.cpp"), [proxy.endpoint()]);
@@ -272,9 +267,7 @@ async fn the_snapshots_of_one_configuration_share_its_memory() {
 
 #[tokio::test]
 async fn a_handler_of_cplusplus_gets_the_result_or_the_error_exactly_once() {
-    if !has_cplusplus() {
-        return;
-    }
+    needs!(Cplusplus);
     let server = Server::plain().await;
     let output = run(compile("async.cpp"), vec![server.endpoint()]).await;
     // The exceptions of handlers while nobody subscribes to the log, and that of a log handler.
@@ -301,18 +294,16 @@ async fn out_of_memory_is_an_error_at_every_place_where_cplusplus_asks_for_some(
 
 #[tokio::test]
 async fn a_program_without_exceptions_gets_each_result_or_its_error() {
-    if has_cplusplus() {
-        let server = Server::plain().await;
-        run(compile_with("no_exceptions.cpp", &["-fno-exceptions"]), vec![server.endpoint()]).await;
-    }
+    needs!(Cplusplus);
+    let server = Server::plain().await;
+    run(compile_with("no_exceptions.cpp", &["-fno-exceptions"]), vec![server.endpoint()]).await;
 }
 
 #[tokio::test]
 async fn the_options_of_every_call_take_designated_initializers() {
-    if has_cplusplus() {
-        let server = Server::plain().await;
-        run(compile_with("options.cpp", &["-std=gnu++20"]), vec![server.endpoint()]).await;
-    }
+    needs!(Cplusplus);
+    let server = Server::plain().await;
+    run(compile_with("options.cpp", &["-std=gnu++20"]), vec![server.endpoint()]).await;
 }
 
 /// Compiles a program from two object files of the same source. The one with `args` comes first. This is the order in
@@ -329,24 +320,20 @@ fn compile_mixed(source: &str, args: &[&str]) -> PathBuf {
 
 #[tokio::test]
 async fn a_program_may_have_objects_with_and_without_exceptions() {
-    if has_cplusplus() {
-        let server = Server::plain().await;
-        run(compile_mixed("mixed.cpp", &["-fno-exceptions", "-DPLAIN"]), vec![server.endpoint()]).await;
-    }
+    needs!(Cplusplus);
+    let server = Server::plain().await;
+    run(compile_mixed("mixed.cpp", &["-fno-exceptions", "-DPLAIN"]), vec![server.endpoint()]).await;
 }
 
 #[tokio::test]
 async fn a_program_may_have_objects_that_were_compiled_with_an_older_header() {
-    if has_cplusplus() {
-        run(compile_mixed("mixed_versions.cpp", &["-DOLDER"]), Vec::new()).await;
-    }
+    needs!(Cplusplus);
+    run(compile_mixed("mixed_versions.cpp", &["-DOLDER"]), Vec::new()).await;
 }
 
 #[tokio::test]
+#[ignore = "takes long; `cargo xtask test --all` runs it"]
 async fn memcheck_finds_no_error_and_nothing_lost_in_the_c_programs() {
-    if skips_long_test("memcheck over the C programs") {
-        return;
-    }
     // Only definite leaks count: memcheck reports the memory of threads that still run at the end as possibly lost.
     let leak_flags = ["--show-leak-kinds=definite", "--errors-for-leak-kinds=definite"].map(str::to_owned);
     for program in memory_checked_programs() {
@@ -361,9 +348,7 @@ async fn memcheck_finds_no_error_and_nothing_lost_in_the_c_programs() {
 /// This also holds while etcd is frozen: a timeout of 500 ms must not be followed by the default timeout of 5 s.
 #[tokio::test]
 async fn closing_a_client_has_one_timeout_and_no_dispatched_handler_runs_after_it() {
-    if !has_cplusplus() {
-        return;
-    }
+    needs!(Cplusplus);
     let server = Server::plain().await;
     let mut agent = Agent::spawn(compile("finish.cpp"), [server.endpoint()]);
     let event_timeout = Duration::from_secs(60);

@@ -5,7 +5,7 @@ use std::process::Command;
 
 use etcd_client::{AlarmAction, AlarmType};
 use gocore_etcd_tests::documents::Block;
-use gocore_etcd_tests::{Server, debian, documents, skip_or_fail_in_ci};
+use gocore_etcd_tests::{Server, debian, documents, omit_or_fail_in_ci};
 
 use crate::fixtures::{compile_with, has_cplusplus, run, write_source};
 
@@ -34,7 +34,7 @@ async fn the_documents_programs_compile_without_a_warning_and_do_what_they_say()
                 match debian::unpack_package("nlohmann-json3-dev", "./usr/include/nlohmann") {
                     Ok(package) => include = Some(format!("-isystem{}", package.join("usr/include").display())),
                     Err(why) => {
-                        skip_or_fail_in_ci("the program with nlohmann/json", &format!("{why:#}"));
+                        omit_or_fail_in_ci("the program with nlohmann/json", &format!("{why:#}"));
                         continue;
                     }
                 }

@@ -8,7 +8,6 @@ use gocore_etcd_core::config::Manager;
 use gocore_etcd_core::{Client, ClientConfig, Descriptor, RegisterOptions, Registration, RegistrationState};
 use gocore_etcd_tests::fixtures::{WAIT_TIMEOUT, client_of, client_of_user};
 use gocore_etcd_tests::prometheus::Prometheus;
-use gocore_etcd_tests::skip::skips_long_test;
 use gocore_etcd_tests::{Server, eventually, skip_or_fail_in_ci};
 use serde_json::{Value, json};
 
@@ -99,11 +98,9 @@ fn the_manual_shows_the_rules_and_each_says_what_to_do() {
 }
 
 #[tokio::test]
+#[ignore = "takes long; `cargo xtask test --all` runs it"]
 async fn each_alert_fires_under_its_fault_and_clears_after_it() {
     const WHAT: &str = "the alerts in Prometheus";
-    if skips_long_test(WHAT) {
-        return;
-    }
     let server = Server::plain().await;
     let (client, other) = (client_of(&server).await, client_of(&server).await);
     let shortened = RULES.replace("for: 1m", "for: 1s").replace("[5m]", "[10s]").replace("> 60", "> 2");

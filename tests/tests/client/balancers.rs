@@ -5,7 +5,6 @@ use std::time::Duration;
 
 use gocore_etcd_core::{Client, ClientConfig, Descriptor, KvWatch, Lock, Registration, WatchUpdate};
 use gocore_etcd_tests::balancer::{Balancer, Setup, round_robin};
-use gocore_etcd_tests::skip::skips_long_test;
 use gocore_etcd_tests::{Cluster, Proxy, Server, eventually, skip_or_fail_in_ci};
 use tokio::time::{sleep, timeout};
 
@@ -103,11 +102,9 @@ async fn a_read_succeeds_although_several_connections_in_a_row_reach_no_member()
 }
 
 #[tokio::test]
+#[ignore = "takes long; `cargo xtask test --all` runs it"]
 async fn behind_nginx_and_haproxy_locks_and_instances_survive_one_failed_member() {
     const TEST_NAME: &str = "nginx and HAProxy in front of a cluster";
-    if skips_long_test(TEST_NAME) {
-        return;
-    }
     let mut cluster = Cluster::start(3).await;
     let members = [0, 1, 2].map(|member| cluster.server(member).address());
     let nginx_per_member = members.map(|member| (Setup::NginxGrpc, [member; 3]));
@@ -151,11 +148,9 @@ async fn behind_nginx_and_haproxy_locks_and_instances_survive_one_failed_member(
 }
 
 #[tokio::test]
+#[ignore = "takes long; `cargo xtask test --all` runs it"]
 async fn behind_nginx_and_haproxy_clients_start_and_keep_their_locks_despite_a_learner() {
     const TEST_NAME: &str = "nginx and HAProxy in front of a learner";
-    if skips_long_test(TEST_NAME) {
-        return;
-    }
     let voter = Server::plain().await;
     let learner = voter.add_learner().await;
     let (mut balancers, mut holders) = (Vec::new(), Vec::new());

@@ -6,13 +6,11 @@ use std::process::Command;
 
 use gocore_etcd_release::paths;
 use gocore_etcd_tests::cargo::remove_package_env;
-use gocore_etcd_tests::{Server, documents, skip};
+use gocore_etcd_tests::{Server, documents};
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "takes long; `cargo xtask test --all` runs it"]
 async fn a_project_elsewhere_uses_the_crate_as_a_git_dependency() {
-    if skip::skips_long_test("the crate as a git dependency") {
-        return;
-    }
     let server = Server::plain().await;
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("..").canonicalize().expect("the workspace");
     let project = tempfile::tempdir().expect("a directory");

@@ -4,7 +4,6 @@ use std::time::{Duration, Instant};
 
 use futures_util::{StreamExt, stream};
 use gocore_etcd_core::{Descriptor, Range, RegistrationState};
-use gocore_etcd_tests::skip::skips_long_test;
 use gocore_etcd_tests::{Auth, Cluster, ClusterOptions, Log, Proxy, Server, ServerOptions, eventually};
 use tokio::time::timeout;
 
@@ -19,15 +18,13 @@ async fn logins(server: &Server) -> u64 {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "takes long; `cargo xtask test --all` runs it"]
 async fn a_fleet_with_passwords_outlasts_a_restart_of_etcd() {
     /// Longer than a request's timeout. The TTL leaves room for a machine that gets busier.
     const ALL_LOGINS: Duration = Duration::from_secs(10);
     const TTL: Duration = Duration::from_secs(90);
     /// Their connections fit into 1,024 descriptors.
     const MAX_PROGRAMS: usize = 100;
-    if skips_long_test("a restart of etcd under a fleet") {
-        return;
-    }
     let mut server = Server::start(ServerOptions::new().auth(auth()).flag("--bcrypt-cost=12")).await;
     let (config, started) = (as_user([server.endpoint()], &auth()).dial_timeout(TTL), Instant::now());
     let program = async |number: usize| {

@@ -6,7 +6,6 @@ use gocore_etcd_core::{
     Change, ClientConfig, Descriptor, Document, ErrorKind, KvWatch, Range, ServiceEventKind, WatchOptions, WatchUpdate,
 };
 use gocore_etcd_tests::fixtures::client;
-use gocore_etcd_tests::skip::skips_long_test;
 use gocore_etcd_tests::{Auth, GrpcProxy, Log, Server, ServerOptions, eventually};
 use tokio::time::{sleep, timeout};
 
@@ -182,10 +181,8 @@ async fn a_watch_reports_that_the_etcd_behind_the_proxy_is_frozen() {
 
 /// The proxy of etcd 3.4 allows a ping every 5 minutes, and ends the connection at the fourth early one.
 #[tokio::test]
+#[ignore = "takes long; `cargo xtask test --all` runs it"]
 async fn a_lock_and_an_idle_watch_stay_undisturbed_behind_a_proxy_that_allows_few_pings() {
-    if skips_long_test("an idle watch behind a gRPC proxy that allows few pings") {
-        return;
-    }
     let server = Server::plain().await;
     let proxy = GrpcProxy::start_with(&server, ["--grpc-keepalive-min-time=5m"]).await;
     let log = Log::capture("gocore_etcd_core=warn");

@@ -7,7 +7,6 @@ use std::{env, fs, thread};
 use gocore_etcd_core::{Client, ClientConfig, TlsConfig};
 use gocore_etcd_tests::balancer::round_robin;
 use gocore_etcd_tests::needs::{Need, OWN_MOUNTS};
-use gocore_etcd_tests::skip::skips_long_test;
 use gocore_etcd_tests::{Cluster, Pki, Proxy, Server, ServerOptions, eventually};
 use tempfile::NamedTempFile;
 use tokio::task::JoinSet;
@@ -34,7 +33,10 @@ fn has_own_hosts() -> bool {
     if Need::Namespaces(OWN_MOUNTS).skips_test() {
         return false;
     }
-    let output = in_mount_namespace().arg(env::current_exe().expect("this program")).args(["--exact", &test]).output();
+    let output = in_mount_namespace()
+        .arg(env::current_exe().expect("this program"))
+        .args(["--include-ignored", "--exact", &test])
+        .output();
     let output = output.expect("unshare runs");
     let text = String::from_utf8_lossy(&output.stdout) + String::from_utf8_lossy(&output.stderr);
     assert!(output.status.success() && text.contains("1 passed"), "{text}");
@@ -109,8 +111,9 @@ async fn a_client_starts_although_the_first_address_is_a_learner() {
 }
 
 #[tokio::test]
+#[ignore = "takes long; `cargo xtask test --all` runs it"]
 async fn locks_and_registrations_survive_one_bad_member_behind_a_shared_host_name() {
-    if skips_long_test("one name in front of a cluster") || !has_own_hosts() {
+    if !has_own_hosts() {
         return;
     }
     let mut cluster = Cluster::start(3).await;

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 
 use gocore_etcd_release::dist;
 use gocore_etcd_release::platform::Platform;
-use gocore_etcd_tests::skip::{skips_long_test, skips_long_test_outside_ci};
+use gocore_etcd_tests::skip::skips_long_test_outside_ci;
 use gocore_etcd_tests::{documents, needs};
 
 use crate::{UserMachine, example_source, packages_dir, release_files_ending_in, run_checked};
@@ -73,10 +73,8 @@ async fn the_archive_works_for_c_and_cpp_in_any_directory() {
 }
 
 #[tokio::test]
+#[ignore = "takes long; `cargo xtask test --all` runs it"]
 async fn fetch_content_of_cmake_takes_the_archive() {
-    if skips_long_test("the C library with FetchContent") {
-        return;
-    }
     needs!(Python);
     let user = UserMachine::new().await;
     let archive = packages_dir().join(format!("{}.tar.gz", dist::name(Platform::of_machine())));
@@ -127,10 +125,8 @@ async fn the_packages_of_debian_work_in_a_root_of_their_own() {
 }
 
 #[tokio::test]
+#[ignore = "takes long; `cargo xtask test --all` runs it"]
 async fn the_packages_of_fedora_work_in_a_root_of_their_own() {
-    if skips_long_test("the C library from its .rpm") {
-        return;
-    }
     needs!(Python);
     let user = UserMachine::new().await;
     let mut packages = release_files_ending_in(&format!(".{}.rpm", Platform::of_machine().architecture()));

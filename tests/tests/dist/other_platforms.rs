@@ -6,7 +6,6 @@ use std::path::PathBuf;
 use gocore_etcd_release::dist;
 use gocore_etcd_release::platform::Platform;
 use gocore_etcd_release::zig::Zig;
-use gocore_etcd_tests::skip::skips_long_test;
 use gocore_etcd_tests::{debian, skip_or_fail_in_ci};
 
 use crate::{UserMachine, example_source, packages_dir, run_checked};
@@ -56,8 +55,9 @@ pub(crate) fn can_run(platform: Platform, what: &str) -> bool {
 }
 
 #[tokio::test]
+#[ignore = "takes long; `cargo xtask test --all` runs it"]
 async fn a_program_in_c_runs_with_the_loader_of_musl() {
-    if skips_long_test("the C library with musl") || !can_run(Platform::X86_64Musl, "the C library with musl") {
+    if !can_run(Platform::X86_64Musl, "the C library with musl") {
         return;
     }
     let user = UserMachine::new().await;
@@ -71,10 +71,9 @@ async fn a_program_in_c_runs_with_the_loader_of_musl() {
 }
 
 #[tokio::test]
+#[ignore = "takes long; `cargo xtask test --all` runs it"]
 async fn a_static_program_in_c_with_musl_needs_no_library_at_all() {
-    if skips_long_test("the static C library with musl")
-        || !can_run(Platform::X86_64Musl, "the static C library with musl")
-    {
+    if !can_run(Platform::X86_64Musl, "the static C library with musl") {
         return;
     }
     let user = UserMachine::new().await;
@@ -83,8 +82,9 @@ async fn a_static_program_in_c_with_musl_needs_no_library_at_all() {
 }
 
 #[tokio::test]
+#[ignore = "takes long; `cargo xtask test --all` runs it"]
 async fn a_program_in_c_runs_on_arm() {
-    if skips_long_test("the C library on Arm") || !can_run(Platform::Aarch64, "the C library on Arm") {
+    if !can_run(Platform::Aarch64, "the C library on Arm") {
         return;
     }
     let user = UserMachine::new().await;

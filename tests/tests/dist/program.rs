@@ -6,7 +6,7 @@ use std::process::Command;
 use gocore_etcd_release::platform::Platform;
 use gocore_etcd_tests::needs;
 use gocore_etcd_tests::python::Python;
-use gocore_etcd_tests::skip::{skips_long_test, skips_long_test_outside_ci};
+use gocore_etcd_tests::skip::skips_long_test_outside_ci;
 
 use crate::other_platforms::{can_run, emulator};
 use crate::{UserMachine, packages_dir, release_files_ending_in, run_checked};
@@ -32,10 +32,8 @@ fn bash_completes(user: &UserMachine, prefix: &Path) {
 }
 
 #[tokio::test]
+#[ignore = "takes long; `cargo xtask test --all` runs it"]
 async fn the_program_in_every_archive_runs() {
-    if skips_long_test("the command line program from the archives") {
-        return;
-    }
     needs!(Python);
     let user = UserMachine::new().await;
     for platform in Platform::ALL {
@@ -56,10 +54,8 @@ async fn the_program_in_every_archive_runs() {
 }
 
 #[tokio::test]
+#[ignore = "takes long; `cargo xtask test --all` runs it"]
 async fn the_program_from_its_package_of_debian_needs_no_other() {
-    if skips_long_test("the command line program from its .deb") {
-        return;
-    }
     needs!(Python);
     let user = UserMachine::new().await;
     let package = release_files_ending_in(&format!("_{}.deb", Platform::of_machine().debian_architecture()));
@@ -86,10 +82,8 @@ async fn pip_installs_the_program_from_its_wheel() {
 }
 
 #[tokio::test]
+#[ignore = "takes long; `cargo xtask test --all` runs it"]
 async fn pipx_and_uv_install_the_program_from_its_wheel() {
-    if skips_long_test("the command line program with pipx and uv") {
-        return;
-    }
     needs!(Python);
     let user = UserMachine::new().await;
     let installers = Python::with_requirements("installers", INSTALLERS).expect("the installers");

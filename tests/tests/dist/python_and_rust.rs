@@ -4,7 +4,7 @@ use std::fs;
 
 use gocore_etcd_release::dist;
 use gocore_etcd_release::python::Python;
-use gocore_etcd_tests::skip::{skips_long_test, skips_long_test_outside_ci};
+use gocore_etcd_tests::skip::skips_long_test_outside_ci;
 use gocore_etcd_tests::{documents, needs};
 
 use crate::{UserMachine, packages_dir, release_files_ending_in, root, run_checked};
@@ -107,10 +107,8 @@ fn the_checksums_name_every_file() {
 
 /// A program that has the crate as a dependency. Only the C compiler and protoc come from elsewhere.
 #[test]
+#[ignore = "takes long; `cargo xtask test --all` runs it"]
 fn the_crate_builds_outside_the_workspace() {
-    if skips_long_test("the Rust crate from its package") {
-        return;
-    }
     needs!(Python);
     let dir = tempfile::tempdir().expect("a directory");
     let name = format!("gocore-etcd-core-{}", dist::VERSION);

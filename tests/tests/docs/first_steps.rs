@@ -7,7 +7,6 @@ use std::{env, fs};
 
 use gocore_etcd_release::paths::workspace;
 use gocore_etcd_tests::cargo::{output_of, remove_package_env};
-use gocore_etcd_tests::skip::skips_long_test;
 use gocore_etcd_tests::{documents, free_port};
 use tokio::io::{AsyncBufReadExt, BufReader};
 
@@ -34,10 +33,8 @@ fn typed(clone: &Path, line: &str) -> Command {
 }
 
 #[tokio::test]
+#[ignore = "takes long; `cargo xtask test --all` runs it"]
 async fn the_steps_of_the_readme_lead_from_a_clone_to_the_result_of_its_example() {
-    if skips_long_test("the first steps in a fresh clone") {
-        return;
-    }
     let (start_etcd, run_example) = (step("cargo xtask etcd"), step("cargo xtask python"));
     let clone = tempfile::TempDir::with_prefix("a clone ").expect("a directory");
     output_of(Command::new("git").args(["clone", "--quiet"]).arg(workspace()).arg(clone.path())).expect("a clone");

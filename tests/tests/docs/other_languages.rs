@@ -12,7 +12,6 @@ use gocore_etcd_tests::c::{Library, built_library};
 use gocore_etcd_tests::cargo::output_of;
 use gocore_etcd_tests::needs::Need;
 use gocore_etcd_tests::python::Python;
-use gocore_etcd_tests::skip::skips_long_test;
 use gocore_etcd_tests::{Server, debian, documents, fixtures, skip_or_fail_in_ci};
 
 const KOFFI: &str = "koffi@3.3.6";
@@ -103,27 +102,28 @@ async fn check_example(language: &str, file: &str, runtime: &mut Command) {
 }
 
 #[tokio::test]
+#[ignore = "takes long; `cargo xtask test --all` runs it"]
 async fn the_example_for_node_takes_and_releases_a_lock() {
     let args = ["install", "--prefix", ".", "--no-audit", KOFFI];
-    if !skips_long_test("the example for Node.js") && install("node_modules", "npm", &args) {
+    if install("node_modules", "npm", &args) {
         check_example("js", "lock.mjs", &mut Command::new("node")).await;
     }
 }
 
 #[tokio::test]
+#[ignore = "takes long; `cargo xtask test --all` runs it"]
 async fn the_example_for_java_takes_and_releases_a_lock() {
     let artifact = format!("-Dartifact={JNA}");
     let args = ["--batch-mode", "dependency:copy", &artifact, "-DoutputDirectory=.", "-Dmdep.stripVersion"];
-    if !skips_long_test("the example for Java") && install("jna.jar", "mvn", &args) {
+    if install("jna.jar", "mvn", &args) {
         check_example("java", "Lock.java", Command::new("java").args(["-cp", "jna.jar"])).await;
     }
 }
 
 #[tokio::test]
+#[ignore = "takes long; `cargo xtask test --all` runs it"]
 async fn the_example_for_luajit_takes_and_releases_a_lock() {
-    if !skips_long_test("the example for LuaJIT") {
-        check_example("lua", "lock.lua", &mut luajit()).await;
-    }
+    check_example("lua", "lock.lua", &mut luajit()).await;
 }
 
 /// The names of the macros and enumerators of `gocore_etcd.h` that are numbers.
@@ -136,10 +136,8 @@ fn constants(header: &str) -> BTreeSet<&str> {
 }
 
 #[test]
+#[ignore = "takes long; `cargo xtask test --all` runs it"]
 fn cffi_luajit_and_php_read_the_cdef_header_and_get_the_constants_of_c() {
-    if skips_long_test("gocore_etcd_cdef.h in cffi, LuaJIT and PHP") {
-        return;
-    }
     let read = |path: &Path| fs::read_to_string(workspace().join(path)).expect("a file");
     let cdef = workspace().join("include/gocore_etcd_cdef.h");
     let (header, declarations) = (read(Path::new("include/gocore_etcd.h")), read(&cdef));

@@ -8,7 +8,7 @@ use gocore_etcd_release::paths::workspace;
 use gocore_etcd_release::site;
 use gocore_etcd_tests::needs::Need;
 use gocore_etcd_tests::python::Python;
-use gocore_etcd_tests::skip::skips_long_test;
+use gocore_etcd_tests::skip::count_pytest;
 use gocore_etcd_tests::{debian, needs, skip_or_fail_in_ci};
 
 /// Playwright, which controls the browser, and pytest, with what they need.
@@ -17,8 +17,10 @@ const CHROMIUM_PACKAGE: &str = "chromium-headless-shell";
 
 fn pytest(mut python: Command, file: &str) {
     python.current_dir(workspace().join("xtask/docs"));
-    let output = python.args(["-m", "pytest", "-q", "-p", "no:cacheprovider", file]).output().expect("it starts");
+    let output =
+        python.args(["-m", "pytest", "-q", "--color=no", "-p", "no:cacheprovider", file]).output().expect("it starts");
     let (out, err) = (String::from_utf8_lossy(&output.stdout), String::from_utf8_lossy(&output.stderr));
+    count_pytest(&out);
     assert!(output.status.success(), "{out}\n{err}");
 }
 
@@ -48,10 +50,8 @@ fn the_build_finds_broken_links_and_calls_without_text() {
 }
 
 #[test]
+#[ignore = "takes long; `cargo xtask test --all` runs it"]
 fn a_browser_searches_the_site_and_shows_its_diagrams() {
-    if skips_long_test("the site in Chromium") {
-        return;
-    }
     let site = site::build().unwrap_or_else(|why| panic!("{why:#}"));
     let (chromium, libraries) = chromium();
     let mut python = Python::with_requirements("browser", BROWSER_TOOLS).expect("the tools").command();

@@ -88,7 +88,11 @@ fn the_readme_names_every_page_and_the_doctests_include_all_that_have_rust() {
         if name.starts_with("docs/") {
             assert!(readme.contains(name), "README.md does not name {name}");
         }
-        if !documents::blocks_of(name, "rust").is_empty() {
+        // `--all` runs ignored tests, so a block with `ignore` must not be a doctest. It has a test of its own.
+        let blocks = documents::blocks_of(name, "rust").len();
+        let ignored = fs::read_to_string(root().join(name)).expect("the page").matches("```rust,ignore").count();
+        assert!(ignored == 0 || !doctests.contains(&format!("\"../../{name}\"")), "{name} has an ignored doctest");
+        if blocks > ignored {
             assert!(doctests.contains(&format!("\"../../{name}\"")), "core/src/lib.rs does not include {name}");
         }
     }

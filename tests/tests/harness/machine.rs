@@ -3,6 +3,7 @@
 use std::process::Command;
 use std::{env, fs};
 
+use gocore_etcd_release::test_report::{Report, Totals};
 use gocore_etcd_tests::needs::Need;
 use gocore_etcd_tests::skip::REPORT_FILE_VARIABLE;
 use gocore_etcd_tests::{needs, needs_etcd};
@@ -61,6 +62,24 @@ fn a_listed_skip_is_reported_and_allowed_in_ci() {
     let output = test.env("CI", "true").env(REPORT_FILE_VARIABLE, &report).output().expect("it runs");
     assert!(output.status.success(), "{output:?}");
     assert_eq!(fs::read_to_string(report).expect("a skip"), format!("{NAME}: there is no zsh\n"));
+}
+
+#[test]
+fn a_skipped_test_is_taken_from_the_passed_ones_once_and_an_omitted_part_is_not() {
+    const NAME: &str = "machine::a_skipped_test_is_taken_from_the_passed_ones_once_and_an_omitted_part_is_not";
+    if let Ok(missing) = env::var(BROKEN_TOOL) {
+        let reports = if missing == "test" { Need::skips_test } else { Need::omits_part };
+        return assert!(reports(Need::Program("/no/tool")) && reports(Need::Program("/no/other")));
+    }
+    for (missing, skipped) in [("test", 1), ("part", 0)] {
+        let dir = tempfile::tempdir().expect("a directory");
+        let report = Report(dir.path().join("report"));
+        let mut test = Command::new(env::current_exe().expect("this program"));
+        test.args(["--exact", NAME]).env(BROKEN_TOOL, missing).env_remove("CI").env(REPORT_FILE_VARIABLE, &report.0);
+        assert!(test.output().expect("it runs").status.success());
+        let (not_run, totals) = report.read().expect("a report");
+        assert_eq!((not_run.lines().count(), totals), (2, Totals { passed: -skipped, failed: 0, skipped }));
+    }
 }
 
 #[test]

@@ -14,15 +14,13 @@ async fn etcd_responds_like_the_model() {
 }
 
 #[tokio::test]
+#[ignore = "takes long; `cargo xtask test --all` runs it"]
 async fn older_etcds_respond_like_the_model() {
     let what = "the model of etcd, compared with older versions";
-    if skip::skips_long_test(what) {
-        return;
-    }
     for release_line in ["3.4", "3.5", "3.6"] {
         match Etcd::of_release_line(release_line) {
             Ok(etcd) => assert_responds_like_the_model(etcd).await,
-            Err(why) => skip::skip_or_fail_in_ci(&format!("{what}, {release_line}"), &why),
+            Err(why) => skip::omit_or_fail_in_ci(&format!("{what}, {release_line}"), &why),
         }
     }
 }
@@ -41,7 +39,7 @@ async fn without_users(etcd: Etcd) {
 async fn with_users(etcd: Etcd) {
     let version = etcd.version;
     if matches!((version.minor, version.patch), (4, ..23) | (5, ..7)) {
-        return skip::skip_or_fail_in_ci("the model with users", "an old etcd may deny a watch with an expired token");
+        return skip::omit_or_fail_in_ci("the model with users", "an old etcd may deny a watch with an expired token");
     }
     let auth = Auth::simple(Duration::from_secs(1));
     let server = Server::start(ServerOptions::new().etcd(etcd).auth(auth.clone())).await;

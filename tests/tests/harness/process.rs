@@ -47,10 +47,10 @@ async fn the_failure_of_an_agent_that_exits_hangs_or_prints_garbage_shows_its_la
     }
 }
 
-/// Not a test by itself. The next test runs this in a separate process, and kills that process.
-#[tokio::test]
-#[ignore = "it waits to be killed"]
-async fn starts_a_server_and_waits() {
+/// Set in the process that the test starts, and then kills.
+const IS_TO_BE_KILLED: &str = "GOCORE_ETCD_TO_BE_KILLED";
+
+async fn start_a_server_and_wait() {
     let server = Server::plain().await;
     println!("{}", json!({"event": "started", "endpoint": server.address().to_string()}));
     std::future::pending::<()>().await;
@@ -59,10 +59,14 @@ async fn starts_a_server_and_waits() {
 #[tokio::test]
 async fn nothing_is_left_behind_when_the_test_process_is_killed() {
     needs!(Linux);
+    if std::env::var_os(IS_TO_BE_KILLED).is_some() {
+        return start_a_server_and_wait().await;
+    }
     let me = std::env::current_exe().unwrap();
     let dir = tempfile::tempdir().unwrap();
     let mut command = Command::new(me);
-    command.args(["process::starts_a_server_and_waits", "--exact", "--ignored", "--nocapture"]);
+    command.args(["process::nothing_is_left_behind_when_the_test_process_is_killed", "--exact", "--nocapture"]);
+    command.env(IS_TO_BE_KILLED, "1");
     // The killed process leaves its files behind, so this test removes them.
     command.env("TMPDIR", dir.path());
     let mut agent = Agent::spawn_command(command);

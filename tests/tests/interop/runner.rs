@@ -12,7 +12,7 @@ use futures_util::stream::FuturesUnordered;
 use futures_util::{FutureExt, StreamExt};
 use gocore_etcd_tests::agents::{Language, Program, Programs};
 use gocore_etcd_tests::process::{Event, LastLines};
-use gocore_etcd_tests::skip::skips_long_test_outside_ci;
+use gocore_etcd_tests::skip::{omit_or_fail_in_ci, omits_long_part_outside_ci};
 use gocore_etcd_tests::{Agent, Etcd, Server, ServerOptions, eventually, fixtures, skip_or_fail_in_ci};
 use serde_json::{Value, json};
 use tokio::sync::Semaphore;
@@ -145,27 +145,25 @@ fn panic_message(panic: &(dyn Any + Send)) -> String {
 /// The program for the Go package and the Rust program for this library, built once for all tests of this process. None
 /// if this machine cannot build the first.
 fn programs() -> Option<&'static [Program; 2]> {
-    static PROGRAMS: LazyLock<Option<[Program; 2]>> = LazyLock::new(|| {
-        let programs = Programs::build_for_languages(&[Language::Go, Language::Rust]);
-        let programs = programs.unwrap_or_else(|why| panic!("{why:#}"));
-        for (_, why) in &programs.missing {
-            skip_or_fail_in_ci("locks, elections, services and configuration shared with the Go package", why);
-        }
-        programs.available.try_into().ok()
+    static PROGRAMS: LazyLock<Programs> = LazyLock::new(|| {
+        Programs::build_for_languages(&[Language::Go, Language::Rust]).unwrap_or_else(|why| panic!("{why:#}"))
     });
-    PROGRAMS.as_ref()
+    for (_, why) in &PROGRAMS.missing {
+        skip_or_fail_in_ci("locks, elections, services and configuration shared with the Go package", why);
+    }
+    PROGRAMS.available.as_slice().try_into().ok()
 }
 
 /// One etcd of each release line that the library supports, the newest first.
 static ETCDS: LazyLock<Vec<Etcd>> = LazyLock::new(|| {
     let mut etcds = vec![Etcd::find().clone()];
-    if skips_long_test_outside_ci("the library on etcd 3.4, 3.5 and 3.6, which must be built or downloaded") {
+    if omits_long_part_outside_ci("the library on etcd 3.4, 3.5 and 3.6, which must be built or downloaded") {
         return etcds;
     }
     for line in ["3.6", "3.5", "3.4"] {
         match Etcd::of_release_line(line) {
             Ok(etcd) => etcds.push(etcd),
-            Err(why) => skip_or_fail_in_ci(&format!("the library on etcd {line}"), &why),
+            Err(why) => omit_or_fail_in_ci(&format!("the library on etcd {line}"), &why),
         }
     }
     etcds

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use gocore_etcd_tests::agents::{Program, Programs};
 use gocore_etcd_tests::process::Event;
-use gocore_etcd_tests::{Agent, skip_or_fail_in_ci};
+use gocore_etcd_tests::{Agent, omit_or_fail_in_ci};
 use serde_json::{Value, json};
 
 /// The timeout for things that normally happen at once, on a machine that is busy with other tests.
@@ -17,7 +17,7 @@ pub(crate) fn agent_programs() -> &'static [Program] {
     static PROGRAMS: LazyLock<Vec<Program>> = LazyLock::new(|| {
         let programs = Programs::build_all().unwrap_or_else(|why| panic!("{why:#}"));
         for (language, why) in &programs.missing {
-            skip_or_fail_in_ci(&format!("the agent in {}", language.name()), why);
+            omit_or_fail_in_ci(&format!("the agent in {}", language.name()), why);
         }
         programs.available
     });

@@ -6,7 +6,6 @@ use std::process::Command;
 use gocore_etcd_release::paths::{target, workspace};
 use gocore_etcd_tests::c::{Library, built_library};
 use gocore_etcd_tests::cargo::output_of;
-use gocore_etcd_tests::skip::skips_long_test;
 use gocore_etcd_tests::{Server, needs};
 
 /// These need another library, C++20, or a header on the command line.
@@ -16,10 +15,8 @@ const RUN: [&str; 4] =
     ["programs/config_manager.cpp", "programs/config_source.cpp", "programs/settings.cpp", "programs/watch.cpp"];
 
 #[tokio::test]
+#[ignore = "takes long; `cargo xtask test --all` runs it"]
 async fn optimized_programs_compile_without_a_warning_and_work() {
-    if skips_long_test("C and C++ with optimization") {
-        return;
-    }
     needs!(Linux, Cplusplus);
     for folder in ["examples/c", "examples/cpp", "tests/tests/c_abi/programs"] {
         let out = target().join("optimized").join(folder);

@@ -8,7 +8,6 @@ use std::path::{Path, PathBuf};
 
 use gocore_etcd_tests::cargo::{output_of, remove_package_env};
 use gocore_etcd_tests::python::{self, Python};
-use gocore_etcd_tests::skip::skips_long_test;
 use gocore_etcd_tests::{Server, documents, needs};
 use tempfile::TempDir;
 
@@ -72,10 +71,8 @@ fn without_protoc() -> OsString {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "takes long; `cargo xtask test --all` runs it"]
 async fn the_package_installs_from_git_and_from_the_sdist_where_there_is_no_protoc() {
-    if skips_long_test("pip install from git and from the sdist") {
-        return;
-    }
     needs!(Python);
     let machine = FreshMachine::new().await;
     let repository = Path::new(env!("CARGO_MANIFEST_DIR")).join("..").canonicalize().expect("the workspace");

@@ -4,10 +4,11 @@ mod package;
 mod readme;
 
 use std::path::Path;
-use std::process::Command;
+use std::process::{Command, Output};
 
 use gocore_etcd_tests::python::Python;
-use gocore_etcd_tests::{Etcd, skip_or_fail_in_ci};
+use gocore_etcd_tests::skip::count_pytest;
+use gocore_etcd_tests::{Etcd, omit_or_fail_in_ci};
 
 /// How many processes pytest uses, each with its own etcd. The tests mostly wait.
 const PROCESSES: &str = "4";
@@ -28,16 +29,22 @@ fn pytest(python: &Python, place: &str) {
     pytest.env("COLUMNS", "400");
     // The skips are judged below, together with their place.
     pytest.env_remove("CI");
-    let output = run_checked(pytest);
+    let output = pytest.output().expect("pytest starts");
+    count_pytest(&String::from_utf8_lossy(&output.stdout));
+    let output = checked(&pytest, &output);
     for (test, why) in output.lines().filter_map(|line| line.strip_prefix("SKIPPED ")?.split_once(" - ")) {
         let test = test.rsplit("::").next().unwrap_or(test);
-        skip_or_fail_in_ci(&format!("{test}{place}"), why.trim_start_matches("Skipped: "));
+        omit_or_fail_in_ci(&format!("{test}{place}"), why.trim_start_matches("Skipped: "));
     }
 }
 
 /// Runs a command and returns its output, which is shown if it fails.
 fn run_checked(mut command: Command) -> String {
     let output = command.output().unwrap_or_else(|error| panic!("{command:?}: {error}"));
+    checked(&command, &output)
+}
+
+fn checked(command: &Command, output: &Output) -> String {
     let (out, err) = (String::from_utf8_lossy(&output.stdout), String::from_utf8_lossy(&output.stderr));
     assert!(output.status.success(), "{command:?}: {}\n{out}\n{err}", output.status);
     out.into_owned()

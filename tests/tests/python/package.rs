@@ -4,7 +4,6 @@ use std::fmt::Display;
 use std::path::{Path, PathBuf};
 
 use gocore_etcd_tests::python::{self, Python};
-use gocore_etcd_tests::skip::skips_long_test;
 use gocore_etcd_tests::{needs, skip_or_fail_in_ci};
 
 use crate::pytest;
@@ -24,10 +23,8 @@ fn the_installed_wheel_passes_pytest() {
 
 /// One wheel works with all interpreters. They differ in how they and asyncio shut down.
 #[test]
+#[ignore = "takes long; `cargo xtask test --all` runs it"]
 fn the_same_wheel_works_with_the_other_interpreters_of_the_machine() {
-    if skips_long_test("the wheel on other Pythons") {
-        return;
-    }
     needs!(Python);
     let other_pythons = Python::other_versions();
     if other_pythons.is_empty() {
@@ -41,11 +38,13 @@ fn the_same_wheel_works_with_the_other_interpreters_of_the_machine() {
 }
 
 #[test]
+#[ignore = "takes long; `cargo xtask test --all` runs it"]
 fn the_same_wheel_works_with_the_newest_interpreter() {
     pytest_with("the wheel on the newest Python", Python::newest, |_, out| python::wheel("dev", out));
 }
 
 #[test]
+#[ignore = "takes long; `cargo xtask test --all` runs it"]
 fn the_package_works_without_the_gil() {
     pytest_with("free-threaded Python", Python::free_threaded, |python, out| python::wheel_for(python, "dev", out));
 }
@@ -55,9 +54,6 @@ fn pytest_with<E: Display>(
     install: fn() -> Result<Python, E>,
     build: fn(&Python, &Path) -> Result<PathBuf, E>,
 ) {
-    if skips_long_test(what) {
-        return;
-    }
     needs!(Python);
     let python = match install() {
         Ok(python) => python,

@@ -8,7 +8,6 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Output};
 use std::time::Duration;
 
-use gocore_etcd_tests::skip::skips_long_test;
 use gocore_etcd_tests::{Agent, Server, eventually, needs};
 use tokio::time::timeout;
 
@@ -75,10 +74,8 @@ fn an_unreachable_cluster_is_reported_without_waiting() {
 /// In each run, the test writes a stray key below the demo's prefix. A complete run reports a broken promise in every
 /// part. The other runs are interrupted when all workers are queued, and when the election's leader is cut off.
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "takes long; `cargo xtask test --all` runs it"]
 async fn on_the_users_cluster_it_leaves_nothing_behind_however_it_ends() {
-    if skips_long_test("how the demo ends on a cluster of the user") {
-        return;
-    }
     let server = Server::plain().await;
     let args = ["--endpoints".to_owned(), server.address().to_string()];
     for trigger in [(" waits as ", 4), (" drops every packet ", 2), NO_TRIGGER] {
@@ -113,11 +110,9 @@ async fn on_the_users_cluster_it_leaves_nothing_behind_however_it_ends() {
 
 /// Interrupted while its etcd starts, and when the leader of the election is cut off. It runs without Python.
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "takes long; `cargo xtask test --all` runs it"]
 async fn on_its_private_etcd_ctrl_c_leaves_no_process_and_no_file() {
     needs!(Linux);
-    if skips_long_test("the demo on a private etcd, interrupted") {
-        return;
-    }
     for trigger in [NO_TRIGGER, (" drops every packet ", 2)] {
         let dir = tempfile::tempdir().expect("a directory");
         let mut command = demo(&[]);

@@ -9,6 +9,7 @@
 //! - [`site`]: the manual and the reference as a web site
 //! - [`licences`]: the licences of the libraries that a package contains
 //! - [`platform`]: the platforms that packages are built for; [`zig`] links for them
+//! - [`test_report`]: how tests tell `cargo xtask test` what they have skipped
 //! - [`cargo`], [`build_cache`], [`paths`]: running cargo, reusing what is up to date, the workspace's directories
 
 pub mod build_cache;
@@ -24,4 +25,5 @@ pub mod program;
 pub mod python;
 mod repository;
 pub mod site;
+pub mod test_report;
 pub mod zig;

@@ -58,9 +58,8 @@ impl Failures {
         if line.starts_with("test result: ") {
             self.any_was_run = true;
             self.section = Section::Running;
-        } else if let Some(("error: " | "error: doc", rest)) = line.split_once("test failed, to rerun pass `") {
-            // Cargo prints this line even if the program crashed and reported no failed test.
-            self.add_target(rest.trim_end_matches('`'));
+        } else if let Some(target) = failed_target(line) {
+            self.add_target(target);
         } else if line == "failures:" {
             self.names.clear();
             let names_follow = matches!(self.section, Section::Output(Some(_)));
@@ -105,6 +104,12 @@ impl fmt::Display for Failures {
         }
         Ok(())
     }
+}
+
+/// The program that this line of cargo names as failed. It prints one even if the program has crashed.
+pub(super) fn failed_target(line: &str) -> Option<&str> {
+    let (start, rest) = line.split_once("test failed, to rerun pass `")?;
+    matches!(start, "error: " | "error: doc").then(|| rest.trim_end_matches('`'))
 }
 
 /// Removes `-p NAME` from cargo's advice how to run a failed program again. With it, cargo would choose other features,

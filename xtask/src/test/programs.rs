@@ -12,8 +12,9 @@ use gocore_etcd_release::cargo::{build_and_collect_messages, format_command};
 use gocore_etcd_release::dev_build::DevBuild;
 use serde_json::Value;
 
-use super::failures::{Failures, without_package};
-use super::{TIMEOUT_COMMAND, command};
+use super::failures::without_package;
+use super::results::Results;
+use super::{INCLUDE_IGNORED, TIMEOUT_COMMAND, command};
 
 /// How many programs run at the same time. The last tests of most programs only wait, which leaves the CPU idle.
 const PARALLEL_PROGRAMS: usize = 3;
@@ -29,12 +30,11 @@ const RUNS_ALONE: &str = "--test optimized";
 const DOCTESTS: &str = "--doc";
 
 /// Runs what the command tests, and prints its output immediately.
-pub(super) fn selected(test: Command) -> (Result<()>, Failures) {
+pub(super) fn selected(test: Command, results: &mut Results) -> Result<()> {
     let shown = format_command(&test);
     eprintln!("$ {shown}");
-    let mut failures = Failures::default();
     let outcome = run(test, |line| println!("{}", without_package(line)));
-    (record_failures(&shown, outcome, &mut failures), failures)
+    record(&shown, outcome, results)
 }
 
 /// Builds everything, and then runs all tests: several programs in parallel. The output of each is printed when it has
@@ -42,14 +42,21 @@ pub(super) fn selected(test: Command) -> (Result<()>, Failures) {
 /// gives a command the environment of the tests.
 ///
 /// # Errors
-/// If the tests do not build.
-pub(super) fn all(with_env: impl Fn(Command) -> Command + Sync) -> Result<(Result<()>, Failures)> {
+/// If the tests do not build, or one fails.
+pub(super) fn all(
+    with_env: impl Fn(Command) -> Command + Sync,
+    includes_ignored: bool,
+    results: &mut Results,
+) -> Result<()> {
     let test = |arg: &str| command(&[arg.to_owned()]);
     let mut programs: Vec<_> =
         build_and_collect_messages(&mut test("--no-run"), &[])?.iter().filter_map(program).collect();
+    for (_, program) in &mut programs {
+        program.args(includes_ignored.then_some(INCLUDE_IGNORED));
+    }
     programs.push((DOCTESTS.to_owned(), test(DOCTESTS)));
     let built = DevBuild::from_cargo()?;
-    let result = Mutex::new((Ok(()), Failures::default()));
+    let result = Mutex::new((Ok(()), results));
     schedule(programs, |name, command| {
         let mut command = with_env(command);
         command.env("RUST_TEST_THREADS", THREADS).envs(built.variables());
@@ -69,10 +76,10 @@ pub(super) fn all(with_env: impl Fn(Command) -> Command + Sync) -> Result<(Resul
         for line in outcome.iter().flat_map(|(_, output)| output) {
             println!("{line}");
         }
-        let outcome = record_failures(name, outcome, &mut result.1);
+        let outcome = record(name, outcome, result.1);
         result.0 = std::mem::replace(&mut result.0, Ok(())).and(outcome);
     });
-    Ok(result.into_inner().unwrap_or_else(PoisonError::into_inner))
+    result.into_inner().unwrap_or_else(PoisonError::into_inner).0
 }
 
 /// Calls `run` for each named program: for several at a time, and at last for the one that runs alone.
@@ -110,10 +117,10 @@ fn program(message: &Value) -> Option<(String, Command)> {
     Some((target, program))
 }
 
-/// Adds the failures in the output of a command, and fails if the command has failed.
-fn record_failures(shown: &str, outcome: io::Result<(ExitStatus, Vec<String>)>, failures: &mut Failures) -> Result<()> {
+/// Adds the results in the output of a command, and fails if the command has failed.
+fn record(shown: &str, outcome: io::Result<(ExitStatus, Vec<String>)>, results: &mut Results) -> Result<()> {
     let (status, output) = outcome.with_context(|| format!("`{shown}`"))?;
-    output.iter().for_each(|line| failures.read_line(line));
+    results.read(output.iter().map(String::as_str));
     ensure!(status.success(), "`{shown}`: {status}");
     Ok(())
 }

@@ -1,4 +1,4 @@
-use super::{command, summary};
+use super::{command, summary, with_ignored_tests};
 
 const TESTS_RAN: bool = true;
 const NO_TEST_RAN: bool = false;
@@ -38,5 +38,16 @@ fn only_a_package_that_is_tested_alone_gets_other_features_than_the_demo() {
     }
     for args in ["", "--no-run", "--doc", "--lib", "--test lock -- operators"] {
         assert!(!adds_features(args), "{args}");
+    }
+}
+
+#[test]
+fn all_includes_the_ignored_ones_among_the_selected_tests() {
+    for (args, expected) in [
+        ("--test dist", "--test dist -- --include-ignored"),
+        ("--test dist -- wheel", "--test dist -- wheel --include-ignored"),
+        ("--test dist -- --ignored", "--test dist -- --ignored"),
+    ] {
+        assert_eq!(with_ignored_tests(&args.split(' ').map(str::to_owned).collect::<Vec<_>>()).join(" "), expected);
     }
 }

@@ -11,7 +11,7 @@ use gocore_etcd_core::config::engine::Reports;
 use gocore_etcd_core::{Client, ClientConfig};
 use gocore_etcd_tests::agents::{Language, Program, Programs};
 use gocore_etcd_tests::fixtures::WAIT_TIMEOUT;
-use gocore_etcd_tests::{eventually, skip_or_fail_in_ci};
+use gocore_etcd_tests::{eventually, omit_or_fail_in_ci};
 use serde_json::{Value, json};
 use tokio::process::Command;
 use tokio::task::JoinSet;
@@ -82,7 +82,7 @@ async fn a_value_that_kills_supervised_programs_at_once_or_later_is_undone() {
     let build = || Programs::build_for_languages(&[Language::C, Language::Python]);
     let programs = tokio::task::spawn_blocking(build).await.unwrap().unwrap_or_else(|why| panic!("{why:#}"));
     for (language, why) in &programs.missing {
-        skip_or_fail_in_ci(&format!("a fatal change of a program in {}", language.name()), why);
+        omit_or_fail_in_ci(&format!("a fatal change of a program in {}", language.name()), why);
     }
     let count = programs.available.len() + 1;
     let scenario = async |fatal_delay: u64, flags: &[&str]| {

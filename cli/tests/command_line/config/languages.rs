@@ -5,7 +5,7 @@ use std::fs;
 use gocore_etcd_core::config::Manager;
 use gocore_etcd_tests::agents::{Language, Programs};
 use gocore_etcd_tests::fixtures::WAIT_TIMEOUT;
-use gocore_etcd_tests::{Agent, skip_or_fail_in_ci};
+use gocore_etcd_tests::{Agent, omit_or_fail_in_ci};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use tokio::time::timeout;
@@ -34,7 +34,7 @@ async fn a_value_that_one_program_refuses_is_named_and_undone_in_all() {
     let build = || Programs::build_for_languages(&[Language::C, Language::Python, Language::Go]);
     let programs = tokio::task::spawn_blocking(build).await.unwrap().unwrap_or_else(|why| panic!("{why:#}"));
     for (language, why) in &programs.missing {
-        skip_or_fail_in_ci(&format!("a rollout to a program in {}", language.name()), why);
+        omit_or_fail_in_ci(&format!("a rollout to a program in {}", language.name()), why);
     }
     let (shell, folder) = (Shell::open().await, tempfile::tempdir().unwrap());
     fs::write(folder.path().join("app.yaml"), "greeting: hello\nport: 80\n").unwrap();

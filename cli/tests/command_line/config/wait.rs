@@ -290,7 +290,7 @@ async fn a_bad_change_that_instances_have_skipped_is_undone_after_the_later_one(
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_change_costs_each_manager_one_proposal() {
-    let count = if gocore_etcd_tests::skip::skips_long_test("`--wait` for 1,000 managers") { 30 } else { 1000 };
+    let count = if gocore_etcd_tests::skip::omits_long_part("`--wait` for 1,000 managers") { 30 } else { 1000 };
     let shell = Shell::with_own_server().await;
     shell.config(&["set", "app", "limit", "5"], 0).await;
     let mut managers = Vec::new();

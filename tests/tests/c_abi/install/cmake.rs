@@ -8,7 +8,6 @@ use std::time::SystemTime;
 
 use gocore_etcd_release::install::STATIC_LIBS;
 use gocore_etcd_tests::cargo::remove_package_env;
-use gocore_etcd_tests::skip::skips_long_test;
 use gocore_etcd_tests::{Server, documents, needs};
 use tempfile::TempDir;
 
@@ -88,10 +87,8 @@ impl Project {
 }
 
 #[tokio::test]
+#[ignore = "takes long; `cargo xtask test --all` runs it"]
 async fn a_project_builds_the_library_from_git_once_and_installs_it_with_its_program() {
-    if skips_long_test("the C library from git, with CMake") {
-        return;
-    }
     needs!(Program("cmake"));
     let project = Project::new("find_package(gocore_etcd 99 QUIET)");
     run_successfully(project.cmake(&["-B", "build", "-DGOCORE_ETCD_PROFILE=dev"]));

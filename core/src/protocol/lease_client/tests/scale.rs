@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use futures_util::stream::{self, StreamExt};
-use gocore_etcd_tests::{Cluster, ClusterOptions, Server, eventually, skip};
+use gocore_etcd_tests::{Cluster, ClusterOptions, Server, eventually};
 use tokio::runtime::Handle;
 
 use super::grants::LEASES_PER_STREAM;
@@ -48,10 +48,8 @@ async fn leases_share_streams_and_have_no_tasks_of_their_own() {
 
 /// The follower has a delay of 1 ms to its leader.
 #[tokio::test(flavor = "multi_thread", worker_threads = 1)]
+#[ignore = "takes long; `cargo xtask test --all` runs it"]
 async fn thousands_of_leases_cost_few_streams_and_tasks_and_stay_alive_via_a_slow_follower() {
-    if skip::skips_long_test("renewing thousands of leases in time, which needs an idle machine") {
-        return;
-    }
     let cluster = Cluster::start_with(ClusterOptions::new(3).peer_delay(Duration::from_millis(1))).await;
     let follower = cluster.follower().await;
     let (tasks, before) = (Tasks::new(), alive_tasks());
