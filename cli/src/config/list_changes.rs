@@ -74,5 +74,5 @@ fn closest_pairs(lists: [&[RawValue]; 2]) -> Vec<[Option<usize>; 2]> {
 }
 
 fn summary(value: &RawValue) -> String {
-    if let RawValue::Scalar { .. } = value { format_inline(value) } else { value.kind().to_owned() }
+    if let RawValue::Scalar { .. } = value { format_inline(value) } else { value.kind().to_string() }
 }

@@ -20,7 +20,7 @@ mod write;
 use std::collections::BTreeSet;
 use std::process::ExitCode;
 
-use gocore_etcd_core::config::engine::{Editor, NestedPolicy, PreviousValue, RawValue, Saved, escape};
+use gocore_etcd_core::config::engine::{Editor, NestedPolicy, PreviousValue, RawValue, Saved, ValueKind, escape};
 use gocore_etcd_core::{Client, ConfigSourceOptions, Document, ErrorKind, EtcdSource};
 use serde_json::json;
 
@@ -175,8 +175,8 @@ async fn set(source: &EtcdSource, name: &str, path: &str, given: &str, is_string
         PreviousValue::NoConfiguration => print_message(&format!("{name} did not exist and was created")),
         PreviousValue::Value(before) if !is_string => match (before.kind(), value.kind()) {
             // A program that expects a string gets it as it was typed. Others read `1.10` or `NO` in another way.
-            ("a string", "a number" | "a boolean") if value.changed_by_json(path).is_empty() => {}
-            ("null", _) => {}
+            (ValueKind::String, ValueKind::Number | ValueKind::Boolean) if value.changed_by_json(path).is_empty() => {}
+            (ValueKind::Null, _) => {}
             (before, now) if before != now => print_message(&format!("warning: {path} was {before} and is now {now}")),
             _ => {}
         },

@@ -6,7 +6,7 @@ use clap::Args;
 use gocore_etcd_core::Document;
 use gocore_etcd_core::config::Value;
 use gocore_etcd_core::config::engine::{
-    RawMap, RawValue, announces_secret, contains_password, contains_pem_key, is_secret_name, may_be_secret,
+    RawMap, RawValue, ValueKind, announces_secret, contains_password, contains_pem_key, is_secret_name, may_be_secret,
     names_secret, names_webhook,
 };
 
@@ -147,7 +147,8 @@ impl<'a> ChangedStrings<'a> {
         let place = Place { is_in_old_list: place.is_in_old_list || lists[0].is_some(), ..place };
         let lists = lists.map(|list| list.map(Vec::as_mut_slice).unwrap_or_default());
         let pairs = value::pair_items(lists.each_ref().map(|list| &**list));
-        let announces = |item: &RawValue| item.kind() == "a string" && announces_secret(&value::format_value(item));
+        let announces =
+            |item: &RawValue| item.kind() == ValueKind::String && announces_secret(&value::format_value(item));
         let follows_name =
             lists.each_ref().map(|list| [false].into_iter().chain(list.iter().map(announces)).collect::<Vec<_>>());
         let [mut old, mut new] = lists.map(|list| list.iter_mut());

@@ -8,6 +8,7 @@ use super::letter_case::Matching;
 use super::path::Path;
 use super::raw_value::{RawMap, RawValue};
 use super::value::Value;
+use super::value_kind::ValueKind;
 use crate::base::error::{Error, ErrorKind, Result};
 
 const OP: &str = "config.get";
@@ -32,6 +33,6 @@ pub fn typed_at<T: DeserializeOwned>(document: &Document, path: &str) -> Result<
 }
 
 fn raw_at<'a>(root: &'a RawMap, path: &str) -> Result<&'a RawValue> {
-    let found = Path::get(path, &root.entries, Matching::Loose).filter(|value| value.kind() != "null");
+    let found = Path::get(path, &root.entries, Matching::Loose).filter(|value| value.kind() != ValueKind::Null);
     found.ok_or_else(|| Error::new(ErrorKind::NotFound, OP).with_key(path).with_detail("there is no such setting"))
 }

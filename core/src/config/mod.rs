@@ -52,6 +52,7 @@ mod report;
 mod ser;
 mod source;
 mod value;
+mod value_kind;
 mod yaml;
 
 pub use document::Document;
@@ -82,6 +83,7 @@ pub mod engine {
     pub use super::raw_value::{RawMap, RawValue, Variant};
     pub use super::report::{Outcome, Renewals, Report, ReportState, Reporter, Rollout, Target};
     pub use super::source::PendingLoad;
+    pub use super::value_kind::ValueKind;
     pub use crate::base::duration::{format_duration, parse_duration};
     pub use crate::base::escape::{escape, escape_json, shell_option, shell_word};
     pub use crate::base::secrets::{

@@ -16,6 +16,7 @@ use super::letter_case::{Matching, normalize_name, resolve_key};
 use super::list_items::guess_origins;
 use super::path::{Node, PathList, index};
 use super::value::{Map, Value};
+use super::value_kind::ValueKind;
 
 pub(crate) type Entries = BTreeMap<String, RawValue>;
 
@@ -169,15 +170,15 @@ impl RawValue {
         }
     }
 
-    /// What kind of value this is, for messages.
-    pub fn kind(&self) -> &'static str {
+    /// What kind of value this is.
+    pub fn kind(&self) -> ValueKind {
         match self {
-            Self::Scalar { value: Value::Bool(_), .. } => "a boolean",
-            Self::Scalar { value: Value::Int(_) | Value::Uint(_) | Value::Float(_), .. } => "a number",
-            Self::Scalar { value: Value::Text(_), .. } | Self::EnvVariable { .. } => "a string",
-            Self::List(_) => "a list",
-            Self::Map(map) if !map.is_overridden_by_null => "a map",
-            Self::Scalar { .. } | Self::Map(_) => "null",
+            Self::Scalar { value: Value::Bool(_), .. } => ValueKind::Boolean,
+            Self::Scalar { value: Value::Int(_) | Value::Uint(_) | Value::Float(_), .. } => ValueKind::Number,
+            Self::Scalar { value: Value::Text(_), .. } | Self::EnvVariable { .. } => ValueKind::String,
+            Self::List(_) => ValueKind::List,
+            Self::Map(map) if !map.is_overridden_by_null => ValueKind::Map,
+            Self::Scalar { .. } | Self::Map(_) => ValueKind::Null,
         }
     }
 

@@ -11,6 +11,7 @@ use crate::config::patch::{Replacement, check_path};
 use crate::config::path::{Node, Path, value_at};
 use crate::config::raw_value::{RawMap, RawValue};
 use crate::config::value::{Map, Value};
+use crate::config::value_kind::ValueKind;
 use crate::config::{json, yaml};
 
 const SET: &str = "config.set";
@@ -116,7 +117,9 @@ impl Assignment {
         if hiding_path(&path, upper, names).is_some() {
             let why = "is hidden by an override, a flag, an environment variable or an overlay";
             tracing::warn!(name = settings.name, "the change of {path:?} is stored, but {why}");
-        } else if self.value.as_ref().is_some_and(|value| value.kind() != "null") && fields.is_some_and(lacks_field) {
+        } else if self.value.as_ref().is_some_and(|value| value.kind() != ValueKind::Null)
+            && fields.is_some_and(lacks_field)
+        {
             tracing::warn!(name = settings.name, "{path:?} is stored, but matches no field of the configuration");
         }
     }

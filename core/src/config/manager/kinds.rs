@@ -8,6 +8,7 @@ use crate::config::declared_names::Names;
 use crate::config::path::{Path, PathList};
 use crate::config::raw_value::{RawMap, RawValue, default_for_any_item};
 use crate::config::value::{Map, Value};
+use crate::config::value_kind::ValueKind;
 
 /// The values whose type differs from that of their default, each as `path: expected …, found …`.
 #[derive(Debug, Default, PartialEq)]
@@ -48,20 +49,22 @@ impl Mismatches {
                 return self.add_entries(&format!("{path}."), map, defaults, strict);
             }
             // `tls: null` switches an optional part off.
-            (_, Value::Map(_)) if !strict && value.kind() == "null" => return,
+            (_, Value::Map(_)) if !strict && value.kind() == ValueKind::Null => return,
             (RawValue::List(items), Value::List(defaults)) => {
                 let default = default_for_any_item(defaults).unwrap_or_default();
                 let items = items.iter().enumerate();
                 return items.for_each(|(index, item)| self.add(&format!("{path}[{index}]"), item, &default, strict));
             }
-            (_, Value::Int(_) | Value::Uint(_)) if strict && is_float => "an integer",
             _ => RawValue::from(default).kind(),
         };
         let found = value.kind();
-        if found != expected {
-            let is_refused = strict || (found == "a map" && matches!(expected, "a string" | "a number"));
+        let lacks_integer = strict && is_float && matches!(default, Value::Int(_) | Value::Uint(_));
+        if found != expected || lacks_integer {
+            let is_refused =
+                strict || (found == ValueKind::Map && matches!(expected, ValueKind::String | ValueKind::Number));
             let list = if is_refused { &mut self.refused } else { &mut self.tolerated };
             if list.len() < MAX_LISTED_MISMATCHES {
+                let expected = if lacks_integer { "an integer".to_owned() } else { expected.to_string() };
                 list.push(format!("{path}: expected {expected}, found {found}"));
             }
         }
@@ -119,7 +122,8 @@ pub(super) fn paths_without_field(values: &RawMap, fields: &Map) -> Vec<String> 
 }
 
 fn add_paths_without_field(values: &RawMap, fields: &Map, paths: &mut PathList) {
-    for (key, value) in values.entries.iter().filter(|(_, value)| !fields.is_empty() && value.kind() != "null") {
+    for (key, value) in values.entries.iter().filter(|(_, value)| !fields.is_empty() && value.kind() != ValueKind::Null)
+    {
         paths.below(key, |paths| match (value, fields.get(key)) {
             (_, None) => paths.add_current(),
             (RawValue::Map(below), Some(Value::Map(fields))) => add_paths_without_field(below, fields, paths),

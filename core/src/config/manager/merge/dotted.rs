@@ -12,6 +12,7 @@ use crate::config::flatten::MAX_DEPTH;
 use crate::config::letter_case::normalize_name;
 use crate::config::path::Node;
 use crate::config::raw_value::{Entries, RawMap, RawValue};
+use crate::config::value_kind::ValueKind;
 
 /// The entries of a lower map by their key without case, `_` and `-`.
 pub(super) struct Index<'a>(BTreeMap<String, Vec<Entry<'a>>>);
@@ -86,7 +87,7 @@ fn divide<'a>(
             cursors.retain(|cursor| cursor.first != Some(first));
             continue;
         }
-        let is_null = [lower, value].iter().any(|it| it.kind() == "null");
+        let is_null = [lower, value].iter().any(|it| it.kind() == ValueKind::Null);
         let is_same_kind = is_null || lower.entries().is_some() == value.entries().is_some();
         best = best.max(Match { is_same_kind, depth, is_preferred, first: Some(first) });
     }
