@@ -57,6 +57,8 @@ pub struct RawMap {
     pub(crate) top_layer_keys: BTreeSet<String>,
     /// Whether this is a whole layer of environment variables or flags.
     pub(crate) is_from_variables: bool,
+    /// Whether this is a whole document from etcd or its cache.
+    pub(crate) is_from_etcd: bool,
     /// Whether the map has taken the place of a lower layer's string that was not empty.
     pub(crate) replaces_string: bool,
     /// For a map that is one variant of a union.

@@ -1,6 +1,7 @@
 //! A configuration from a file, with an overlay in etcd: a second source whose values override those of the file.
 
 mod dotted_names;
+mod new_names;
 
 use std::time::Duration;
 

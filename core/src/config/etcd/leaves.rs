@@ -146,7 +146,8 @@ impl StoredState {
                 warnings.push(format!("{prefix}{other}: is ignored, because it differs from {key} only in case"));
             }
         }
-        let root = unflatten(flat.into_iter().map(|(path, (_, map_keys, value))| (path, map_keys, value)));
+        let mut root = unflatten(flat.into_iter().map(|(path, (_, map_keys, value))| (path, map_keys, value)));
+        root.is_from_etcd = true;
         Document::from_raw(root).with_revision(self.revision).with_warnings(warnings).with_stamp(self.stamp())
     }
 

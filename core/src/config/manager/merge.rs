@@ -11,6 +11,7 @@ use crate::config::letter_case::{lower, normalize_name};
 use crate::config::path::Node;
 use crate::config::raw_value::{RawMap, RawValue};
 use crate::config::value::Value;
+use crate::config::value_kind::ValueKind;
 
 /// With how many keys a key is compared that has the same letters. A document may have any number of them.
 pub(super) const MAX_SPELLINGS: usize = 16;
@@ -57,6 +58,10 @@ pub(super) fn merge_into(lower: &mut RawMap, upper: RawMap) {
 /// `{server.port: 1}` and `{server: {port: 1}}` are equivalent, as in the Go package go-core/etcd, and get the form
 /// that `known` has.
 pub(super) fn with_key_spelling_of(document: &RawMap, known: &RawMap, names: &Names) -> RawMap {
+    respell(document, known, names, document.is_from_etcd)
+}
+
+fn respell(document: &RawMap, known: &RawMap, names: &Names, is_from_etcd: bool) -> RawMap {
     // If the document selects another enum variant, only the tag (the key that names the variant) keeps the known
     // spelling.
     let tag = known.variant.as_ref().filter(|_| known.is_replaced_by(document)).map(|variant| &variant.key);
@@ -65,7 +70,7 @@ pub(super) fn with_key_spelling_of(document: &RawMap, known: &RawMap, names: &Na
     let known = tag.as_ref().unwrap_or(known);
     let names = if document.is_from_variables { &names.for_variables() } else { names };
     let (in_lower_case, spellings, index) = Default::default();
-    let mut level = Level { document, known, names, in_lower_case, spellings, index };
+    let mut level = Level { document, known, names, is_from_etcd, in_lower_case, spellings, index };
     for key in known.entries.keys() {
         level.in_lower_case.entry(lower(key)).or_insert(key);
         level.spellings.entry(normalize_name(key)).or_default().push(key);
@@ -97,6 +102,8 @@ struct Level<'a> {
     document: &'a RawMap,
     known: &'a RawMap,
     names: &'a Names,
+    /// Whether the whole document is from etcd, where `unset` leaves empty maps that nobody has written.
+    is_from_etcd: bool,
     /// The keys of `known` by their name in lower case.
     in_lower_case: BTreeMap<String, &'a str>,
     /// The same by their normalized name, without case, `_` and `-`.
@@ -145,7 +152,7 @@ impl<'a> Level<'a> {
                 let nested = rest.map(|rest| RawValue::map([(rest.to_owned(), value.clone())].into()));
                 match (nested.as_ref().unwrap_or(value), self.known.entries.get(name)) {
                     (RawValue::Map(map), Some(RawValue::Map(known))) => {
-                        (name, RawValue::Map(with_key_spelling_of(map, known, &self.names.below(&[name]))))
+                        (name, RawValue::Map(respell(map, known, &self.names.below(&[name]), self.is_from_etcd)))
                     }
                     (value, _) if self.is_left_over(key, value) => return,
                     (value, _) => (name, value.clone()),
@@ -156,19 +163,25 @@ impl<'a> Level<'a> {
             {
                 return map.entries.iter().for_each(|(rest, value)| self.add(&format!("{key}.{rest}"), value, out));
             }
-            _ if self.has_dotted_keys_under(key) && self.is_left_over(key, value) => return,
+            _ if self.has_dotted_keys_under(key) && self.is_left_over(key, value) && !self.is_empty_entry(key) => {
+                return;
+            }
             _ => (key, value.clone()),
         };
         let entries = [(key.to_owned(), value)].into();
         merge_into(out, RawMap { entries, is_from_dotted_key: true, ..RawMap::default() });
     }
 
+    /// Whether an empty map at `key` is meant: somebody has written it, and a longer name has a map or null too.
+    fn is_empty_entry(&self, key: &str) -> bool {
+        let mut longer = dotted_under(&self.spellings, normalize_name(key)).flatten().take(MAX_SPELLINGS);
+        !self.is_from_etcd
+            && longer.any(|name| matches!(self.known.entries[*name].kind(), ValueKind::Map | ValueKind::Null))
+    }
+
     /// Whether this is what `unset` leaves of a name with a dot: a map without values, beside longer names or
     /// in place of a name whose parts the document has nested.
     fn is_left_over(&self, key: &str, value: &RawValue) -> bool {
-        fn has_no_values(value: &RawValue) -> bool {
-            value.entries().is_some_and(|entries| entries.values().all(has_no_values))
-        }
         has_no_values(value)
             && (self.has_dotted_keys_under(key)
                 || !self.document.entries.contains_key(key)
@@ -182,6 +195,10 @@ impl<'a> Level<'a> {
         self.first_match(key, dotted_under(&self.in_lower_case, lower(key)).copied().chain(similar())).is_some()
             || similar().next().is_some_and(|known| self.names.is_joined_start_of(key, known))
     }
+}
+
+fn has_no_values(value: &RawValue) -> bool {
+    value.entries().is_some_and(|entries| entries.values().all(has_no_values))
 }
 
 /// The values of the keys that start with `name` and a dot.

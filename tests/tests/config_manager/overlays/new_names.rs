@@ -1,0 +1,52 @@
+//! Names with dots that only a higher layer has. Each may also be a path into a lower value.
+
+use gocore_etcd_core::config::{Document, FileSource, Manager, Source};
+use gocore_etcd_tests::Server;
+use gocore_etcd_tests::fixtures::client_of;
+use serde::Serialize;
+use serde::de::DeserializeOwned;
+use serde_json::{Value, json};
+
+use crate::fixtures::Directory;
+
+/// The settings of a program with these defaults, the file `lower` and an overlay.
+async fn read<T>(defaults: T, lower: &str, overlay: impl Source + 'static) -> Value
+where
+    T: Serialize + DeserializeOwned + Send + Sync + 'static,
+{
+    let base = Directory::with(lower);
+    json!(*Manager::new("app", defaults).path(base.path()).overlay(overlay).read().await.expect("read"))
+}
+
+/// Checks the lower file, the higher file and the result in each row.
+async fn assert_merged<T>(defaults: T, rows: &[[&str; 3]])
+where
+    T: Clone + Serialize + DeserializeOwned + Send + Sync + 'static,
+{
+    for [lower, upper, expected] in rows {
+        let directory = Directory::with(upper);
+        let merged = read(defaults.clone(), lower, FileSource::new(directory.path(), "app").expect("a source")).await;
+        let expected = Document::from_yaml(expected).expect("YAML").to_json();
+        assert_eq!(merged, serde_json::from_str::<Value>(&expected).expect("JSON"), "{upper} over {lower}");
+    }
+}
+
+#[tokio::test]
+async fn an_empty_entry_of_a_file_stays_beside_a_longer_name_with_a_map() {
+    let rows = [
+        ["a.com.au: {port: 1}", "a.com: {}", "{a.com: {}, a.com.au: {port: 1}}"],
+        ["a.com.au: null", "a.com: {}", "{a.com: {}, a.com.au: null}"],
+        // What `unset` leaves.
+        ["sql.engine: INFO", "sql: {}", "sql.engine: INFO"],
+    ];
+    assert_merged(json!({}), &rows).await;
+}
+
+#[tokio::test]
+async fn an_empty_entry_in_etcd_is_ignored_beside_a_longer_name() {
+    let server = Server::plain().await;
+    let client = client_of(&server).await;
+    let overlay = client.config_source("app").expect("a source");
+    overlay.save(&Document::from_yaml("example.com: {}").expect("YAML")).await.expect("save");
+    assert_eq!(read(json!({}), "example.com.au: {port: 1}", overlay).await, json!({"example.com.au": {"port": 1}}));
+}
