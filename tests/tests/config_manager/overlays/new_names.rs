@@ -50,3 +50,17 @@ async fn an_empty_entry_in_etcd_is_ignored_beside_a_longer_name() {
     overlay.save(&Document::from_yaml("example.com: {}").expect("YAML")).await.expect("save");
     assert_eq!(read(json!({}), "example.com.au: {port: 1}", overlay).await, json!({"example.com.au": {"port": 1}}));
 }
+
+#[tokio::test]
+async fn a_new_name_with_a_map_replaces_no_list_or_number_of_a_shorter_name() {
+    let rows = [
+        [
+            "a.api: {handlers: [out]}",
+            "a.api.handlers: {level: 1}",
+            "{a.api: {handlers: [out]}, a.api.handlers: {level: 1}}",
+        ],
+        ["a.api: {level: 1}", "a.api.level: {level: 2}", "{a.api: {level: 1}, a.api.level: {level: 2}}"],
+        ["a.com: {tls: {port: 1}}", "a.com.tls: none", "a.com: {tls: none}"],
+    ];
+    assert_merged(json!({}), &rows).await;
+}

@@ -89,6 +89,10 @@ fn divide<'a>(
         }
         let is_null = [lower, value].iter().any(|it| it.kind() == ValueKind::Null);
         let is_same_kind = is_null || lower.entries().is_some() == value.entries().is_some();
+        // `shop.api.handlers: {level: DEBUG}` is a name of its own, not the list `handlers` of `shop.api`.
+        if depth == 1 && !is_preferred && !is_same_kind && matches!(lower.kind(), ValueKind::List | ValueKind::Number) {
+            continue;
+        }
         best = best.max(Match { is_same_kind, depth, is_preferred, first: Some(first) });
     }
     let map = match value {
