@@ -55,6 +55,11 @@ impl Names {
         below
     }
 
+    /// Whether the type has a field `name`, to which the names `above` lead.
+    pub(super) fn is_field(&self, above: &[&str], name: &str) -> bool {
+        self.matching(above, name) == Matching::Loose
+    }
+
     /// Whether `known` begins with all names of `key`. Both may contain dots.
     pub(super) fn is_start_of(&self, key: &str, known: &str) -> bool {
         let (names, mut others): (Vec<_>, _) = (key.split('.').collect(), known.split('.'));

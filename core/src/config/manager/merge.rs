@@ -1,4 +1,7 @@
 //! Merges documents. Each leaf has the value of the highest layer that contains it.
+//!
+//! Some names with dots are ambiguous, as docs/settings.md lists. Add no rule that changes a result: working
+//! configurations depend on either reading.
 
 mod dotted;
 
@@ -7,7 +10,7 @@ use std::collections::BTreeMap;
 
 use self::dotted::Index;
 use crate::config::declared_names::Names;
-use crate::config::letter_case::{lower, normalize_name};
+use crate::config::letter_case::{lower, normalize_name, resolve_key};
 use crate::config::path::Node;
 use crate::config::raw_value::{RawMap, RawValue};
 use crate::config::value::Value;
@@ -132,8 +135,9 @@ impl<'a> Level<'a> {
     /// Adds an entry of the document to `out`. Each of its values goes to the known value with the same full path.
     fn add(&self, key: &str, value: &RawValue, out: &mut RawMap) {
         let first = key.split('.').next().unwrap_or(key);
-        let is_map = |name: &&str| matches!(self.known.entries.get(*name), Some(RawValue::Map(_)));
-        let preferred = self.known_spelling(key).or_else(|| self.known_spelling(first).filter(is_map));
+        let preferred = self
+            .known_spelling(key)
+            .or_else(|| self.known_spelling(first).filter(|name| self.leads_into(name, key, value)));
         if dotted_under(&self.spellings, normalize_name(first)).next().is_none() {
             return self.add_to(preferred, key, value, out);
         }
@@ -159,7 +163,8 @@ impl<'a> Level<'a> {
                 }
             }
             (_, RawValue::Map(map))
-                if !map.entries.is_empty() && (name.is_some() || self.has_dotted_keys_under(key)) =>
+                if !map.entries.is_empty()
+                    && (name.is_some() || (self.has_dotted_keys_under(key) && !self.is_structure(key, value))) =>
             {
                 return map.entries.iter().for_each(|(rest, value)| self.add(&format!("{key}.{rest}"), value, out));
             }
@@ -170,6 +175,23 @@ impl<'a> Level<'a> {
         };
         let entries = [(key.to_owned(), value)].into();
         merge_into(out, RawMap { entries, is_from_dotted_key: true, ..RawMap::default() });
+    }
+
+    /// Whether `key` is a path into the known entry `first`, as `shop.port` is, and not a name such as `shop.eu`.
+    fn leads_into(&self, first: &str, key: &str, value: &RawValue) -> bool {
+        let Some(RawValue::Map(known)) = self.known.entries.get(first) else { return false };
+        let exists = |name| self.names.is_field(&[first], name) || resolve_key(name, &known.entries).is_some();
+        !self.is_structure(key, value) || key.split('.').nth(1).is_some_and(exists)
+    }
+
+    /// Whether this level is a map of structures, and `value` has one of their fields. Then `key` is a whole name.
+    fn is_structure(&self, key: &str, value: &RawValue) -> bool {
+        let first = key.split('.').next().unwrap_or(key);
+        // With a field `retry`, `{retry: {port: 1}}` may still be the rest of the name `shop.retry`.
+        let is_field = |(name, below): (&String, &RawValue)| {
+            self.names.is_field(&[first], name) && !has_no_values(below) && !self.is_structure(key, below)
+        };
+        value.entries().is_some_and(|entries| !self.names.is_field(&[], first) && entries.iter().any(is_field))
     }
 
     /// Whether an empty map at `key` is meant: somebody has written it, and a longer name has a map or null too.

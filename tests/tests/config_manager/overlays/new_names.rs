@@ -1,10 +1,12 @@
 //! Names with dots that only a higher layer has. Each may also be a path into a lower value.
 
+use std::collections::BTreeMap;
+
 use gocore_etcd_core::config::{Document, FileSource, Manager, Source};
 use gocore_etcd_tests::Server;
 use gocore_etcd_tests::fixtures::client_of;
-use serde::Serialize;
 use serde::de::DeserializeOwned;
+use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
 use crate::fixtures::Directory;
@@ -61,6 +63,45 @@ async fn a_new_name_with_a_map_replaces_no_list_or_number_of_a_shorter_name() {
         ],
         ["a.api: {level: 1}", "a.api.level: {level: 2}", "{a.api: {level: 1}, a.api.level: {level: 2}}"],
         ["a.com: {tls: {port: 1}}", "a.com.tls: none", "a.com: {tls: none}"],
+    ];
+    assert_merged(json!({}), &rows).await;
+}
+
+#[derive(Clone, Default, Deserialize, Serialize)]
+struct Settings {
+    sites: BTreeMap<String, Site>,
+}
+
+#[derive(Clone, Deserialize, Serialize)]
+struct Site {
+    port: u16,
+}
+
+#[tokio::test]
+async fn a_new_entry_of_a_typed_map_keeps_its_whole_name() {
+    let rows = [
+        ["sites: {shop: {port: 1}}", "sites: {shop.eu: {port: 2}}", "sites: {shop: {port: 1}, shop.eu: {port: 2}}"],
+        ["sites: {blog.old: {port: 1}}", "sites: {blog: {port: 2}}", "sites: {blog.old: {port: 1}, blog: {port: 2}}"],
+        // These are still paths.
+        ["sites: {shop: {port: 1}}", "sites: {shop.eu: {}}", "sites: {shop: {port: 1}}"],
+        ["sites: {shop: {port: 1}}", "sites: {shop.port: 2}", "sites: {shop: {port: 2}}"],
+        ["sites: {shop: {port: 1}}", "sites: {shop.colour: red}", "sites: {shop: {port: 1}}"],
+        ["sites: {shop: {port: 1}}", "sites: {shop.eu.port: 2}", "sites: {shop: {port: 1}}"],
+    ];
+    assert_merged(Settings::default(), &rows).await;
+}
+
+/// The table of docs/settings.md, each row followed by its advice.
+#[tokio::test]
+async fn ambiguous_names_have_the_documented_result() {
+    let rows = [
+        ["shop: {port: 1}", "shop.eu.port: 2", "shop: {port: 1, eu.port: 2}"],
+        ["shop: {port: 1}", "shop.eu: {port: 2}", "shop: {port: 1, eu: {port: 2}}"],
+        ["{shop: {port: 1}, shop.eu: {port: 1}}", "shop.eu.port: 2", "{shop: {port: 1}, shop.eu: {port: 2}}"],
+        ["blog.internal: {port: 1}", "blog: {port: 2}", "{blog.internal: {port: 1}, blog.port: 2}"],
+        ["{blog.internal: {}, blog: {port: 1}}", "blog: {port: 2}", "{blog.internal: {}, blog: {port: 2}}"],
+        ["{}", "mail.port: 2", "mail.port: 2"],
+        ["{}", "mail: {port: 2}", "mail: {port: 2}"],
     ];
     assert_merged(json!({}), &rows).await;
 }
