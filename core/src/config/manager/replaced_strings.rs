@@ -4,7 +4,6 @@
 use super::similar_names::{MAX_WARNINGS, without_secrets};
 use crate::base::escape::shell_word;
 use crate::config::declared_names::Names;
-use crate::config::letter_case::{Matching, NameRule};
 use crate::config::path::Path;
 use crate::config::raw_value::{RawMap, RawValue};
 
@@ -16,18 +15,24 @@ pub(super) fn warnings(merged: &RawMap, names: &Names) -> Vec<String> {
 }
 
 fn add_warnings<'a>(map: &'a RawMap, names: &Names, keys: &mut Vec<&'a str>, warnings: &mut Vec<String>) {
-    // A type may take a string or a structure there, as an enum does.
-    let is_declared = |name: &String| names.below(keys).matching(&[], name) == Matching::Loose;
-    if map.replaces_string && warnings.len() < MAX_WARNINGS && !map.entries.keys().any(is_declared) {
-        warnings.push(warning(keys, map));
-    }
     for (key, value) in &map.entries {
         if let RawValue::Map(below) = value {
             keys.push(key);
+            if below.replaces_string && warnings.len() < MAX_WARNINGS && !is_declared(keys, below, names) {
+                warnings.push(warning(keys, below));
+            }
             add_warnings(below, names, keys, warnings);
             keys.pop();
         }
     }
+}
+
+/// Whether the map is a field or has one. Its type then decides, and may take a string or a map, as an enum does.
+fn is_declared(keys: &[&str], map: &RawMap, names: &Names) -> bool {
+    // For the type, a name with dots is one step.
+    let keys: Vec<_> = keys.iter().filter_map(|key| key.split('.').next()).collect();
+    keys.split_last().is_some_and(|(name, above)| names.is_field(above, name))
+        || map.entries.keys().any(|name| names.is_field(&keys, name))
 }
 
 fn warning(keys: &[&str], map: &RawMap) -> String {

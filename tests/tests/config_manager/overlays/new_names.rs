@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 
 use gocore_etcd_core::config::{Document, FileSource, Manager, Source};
-use gocore_etcd_tests::Server;
 use gocore_etcd_tests::fixtures::client_of;
+use gocore_etcd_tests::{Log, Server};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
@@ -104,4 +104,17 @@ async fn ambiguous_names_have_the_documented_result() {
         ["{}", "mail: {port: 2}", "mail: {port: 2}"],
     ];
     assert_merged(json!({}), &rows).await;
+}
+
+#[tokio::test]
+async fn a_declared_field_gets_a_map_in_place_of_a_string_without_a_warning() {
+    #[derive(Clone, Default, Deserialize, Serialize)]
+    struct Model {
+        device: Value,
+    }
+    let log = Log::capture("warn");
+    assert_merged(Model::default(), &[["device: auto", "device: {encoder: 0}", "device: {encoder: 0}"]]).await;
+    let upper = "v1.5: {device: {encoder: 0}}";
+    assert_merged(BTreeMap::<String, Model>::new(), &[["v1.5: {device: auto}", upper, upper]]).await;
+    assert_eq!(log.text(), "");
 }
