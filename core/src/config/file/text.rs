@@ -200,7 +200,11 @@ impl FileText {
         {
             return found("a tab: YAML is indented with spaces", place);
         }
-        lines().take(2).find_map(|(at, line)| yaml::unusual_space_in_line(at, line)).unwrap_or(error)
+        // Such a space may be harmless, as in a comment, so the parser's error stays.
+        match lines().take(2).find_map(|(at, line)| yaml::unusual_space_in_line(at, line)) {
+            Some(hint) => YamlError { what: format!("{}; also check {hint}", error.what), ..error },
+            None => error,
+        }
     }
 
     /// The position of the first unreadable byte that is in a value and not in a comment.

@@ -122,7 +122,7 @@ fn an_unusual_space_that_indents_or_follows_a_colon_is_named_with_its_position()
             let parsed = decode(text.replace('_', space).as_bytes()).unwrap().parse();
             let said = parsed.map_or_else(|error| vec![error], |parsed| parsed.warnings);
             let expected = expected.replace('*', name) + ": write an ordinary space";
-            assert!(matches!(&said[..], [one] if one.to_string().starts_with(&expected)), "{text:?}: {said:?}");
+            assert!(matches!(&said[..], [one] if one.to_string().contains(&expected)), "{text:?}: {said:?}");
         }
     }
 }
@@ -131,4 +131,12 @@ fn an_unusual_space_that_indents_or_follows_a_colon_is_named_with_its_position()
 fn an_unusual_space_in_text_gets_no_warning() {
     let text = "a: Prix_:_10_€\nb: '_x'\nc: |\n  _x:_y\n#_ d:_1\ne: [5_km]\n".replace('_', "\u{a0}");
     assert_eq!(decode(text.as_bytes()).unwrap().parse().unwrap().warnings, []);
+}
+
+#[test]
+fn a_syntax_error_keeps_its_text_and_place_beside_an_unusual_space() {
+    for text in ["# note:_check\nhost: \"db\n", "title: _a\nport: ]\n"] {
+        let [plain, wide] = [" ", "\u{3000}"].map(|space| read(text.replace('_', space).as_bytes()).unwrap_err());
+        assert!(wide.starts_with(&format!("{plain}; also check line 1, column 8: a wide space")), "{wide}");
+    }
 }
