@@ -198,6 +198,9 @@ class ReadOnlyError(EtcdError):
 BY_KIND: dict[int, type[EtcdError]] = {error.kind: error for error in EtcdError.__subclasses__()}
 
 
+_ELECTION_OPS = frozenset({"election.campaign", "election.resign"})
+
+
 def from_native(  # noqa: PLR0917
     kind: int,
     message: str,
@@ -206,12 +209,20 @@ def from_native(  # noqa: PLR0917
     retryable: bool,
     maybe_applied: bool,
     client_id: int | None = None,
+    *,
+    is_event: bool = False,
 ) -> EtcdError:
     """Create the exception for an error of the Rust core. ``client_id`` is that of the client that was closed."""
-    if kind == ErrorKind.CLOSED:
+    # A thread that follows events or takes part in an election does no part of a job.
+    if kind == ErrorKind.CLOSED and not is_event and op not in _ELECTION_OPS:
         note_closed_error(client_id)
     error = BY_KIND.get(kind, InternalError)
     return error(message, op=op, key=key, retryable=retryable, maybe_applied=maybe_applied)
+
+
+def from_stream(*attributes: Any) -> EtcdError:
+    """As :func:`from_native`, for an error among the events of a stream."""
+    return from_native(*attributes, is_event=True)
 
 
 def invalid(op: str, argument: str, why: str) -> InvalidArgumentError:

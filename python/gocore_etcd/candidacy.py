@@ -10,7 +10,6 @@ from ._internal.election.candidacy import CandidacyBase, start_candidacy
 from ._internal.shared.call import run_sync
 from ._internal.shared.handlers import Subscription
 from ._internal.shared.releasable_sync import Releasable
-from ._internal.shared.running_work import catches_closed_errors
 from ._time import DEFAULT, Seconds, Timeout
 from .election import Leadership
 from .watch import Watch
@@ -78,7 +77,6 @@ class Candidacy(CandidacyBase, Releasable):
     def __iter__(self) -> Self:
         return self
 
-    @catches_closed_errors
     def __next__(self) -> CandidacyState:
         try:
             # Does not call `self.next()`: if a signal handler raised when that returns, the state would be lost.

@@ -10,7 +10,6 @@ from gocore_etcd._internal.election.candidacy import CandidacyBase, start_candid
 from gocore_etcd._internal.shared.call_async import run_async
 from gocore_etcd._internal.shared.handlers import Subscription
 from gocore_etcd._internal.shared.releasable_async import Releasable
-from gocore_etcd._internal.shared.running_work import catches_closed_errors
 from gocore_etcd._time import DEFAULT, Seconds, Timeout
 
 from .election import Leadership
@@ -54,7 +53,6 @@ class Candidacy(CandidacyBase, Releasable):
     def __aiter__(self) -> Self:
         return self
 
-    @catches_closed_errors
     async def __anext__(self) -> CandidacyState:
         try:
             return await anext(self._watch)

@@ -5,6 +5,7 @@ import contextlib
 import contextvars
 import threading
 from concurrent.futures import ThreadPoolExecutor
+from functools import partial
 
 import pytest
 
@@ -198,6 +199,31 @@ def test_the_closed_errors_that_the_library_handles_itself_interrupt_no_job(clie
         until(lambda: subscription._cancelled)
     closing.result()
     assert other_client.jobs()[0].state == "succeeded"
+
+
+# The state of the job, and a function that prepares what another thread calls while the client closes.
+BYSTANDERS = {
+    "watch": ("succeeded", lambda client: partial(list, client.kv.watch("k"))),
+    "observe": ("succeeded", lambda client: partial(list, client.observe("taken"))),
+    "campaign": ("succeeded", lambda client: partial(client.campaign, "taken", "me")),
+    "run_as_leader": ("succeeded", lambda client: client.run_as_leader("taken", "me")(lambda _: None)),
+    "resign": ("succeeded", lambda client: client.campaign("free", "me").resign),
+    "unlock": ("interrupted", lambda client: client.lock("free").unlock),
+    "once": ("interrupted", lambda client: partial(client.once, "other", due=1e9)),
+}
+
+
+@pytest.mark.parametrize("call", BYSTANDERS)
+def test_a_thread_that_only_watches_or_campaigns_interrupts_no_job(client, other_client, pool, call):
+    state, prepare = BYSTANDERS[call]
+    unrelated, bystander = client.lock("unrelated"), prepare(client)
+    with other_client.campaign("taken", "other"), working(in_block(client.once("k", due=1e9))):
+        closing = pool.submit(client.close)
+        assert unrelated.wait_lost(timeout=60)
+        with pytest.raises(ClosedError):
+            in_empty_context(pool, bystander)
+    closing.result()
+    assert [job.state for job in other_client.jobs()] == [state]
 
 
 NOT_AWAITED = {

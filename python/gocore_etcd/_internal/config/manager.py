@@ -10,7 +10,7 @@ from functools import partial
 from typing import TYPE_CHECKING, Any, Final, TypeVar
 
 from gocore_etcd import _native
-from gocore_etcd._errors import EtcdError, from_native
+from gocore_etcd._errors import EtcdError, from_stream
 from gocore_etcd._internal.config.calls import ActiveSettings, CallGenerator, ManagerCalls
 from gocore_etcd._internal.config.change_handler import call_and_report_errors
 from gocore_etcd._internal.config.custom_source import SourceRunner, is_custom
@@ -299,4 +299,4 @@ def _old_and_new_settings(
 
 
 def _exception(problem: tuple[_native.ErrorEvent]) -> tuple[BaseException]:
-    return (problem[0].exception(from_native),)
+    return (problem[0].exception(from_stream),)

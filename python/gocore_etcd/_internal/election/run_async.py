@@ -13,7 +13,6 @@ from gocore_etcd._errors import EtcdError, LostError
 from gocore_etcd._internal.election.run import Backoff, is_only_loss, should_retry, was_lost
 from gocore_etcd._internal.shared.handlers import SingleEvent, Subscription
 from gocore_etcd._internal.shared.handlers_async import EVENT_LOOP_RUNNER
-from gocore_etcd._internal.shared.running_work import catches_closed_errors
 
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable, Iterator
@@ -123,7 +122,6 @@ async def _release(leadership: Leadership) -> None:
         await leadership.resign()
 
 
-@catches_closed_errors
 async def _resign(leadership: Leadership, work_error: BaseException | None = None) -> bool:
     """Resign after the work has returned or raised. Return whether the leadership had been lost before."""
     try:

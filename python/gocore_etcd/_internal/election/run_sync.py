@@ -10,7 +10,6 @@ from typing import TYPE_CHECKING, TypeVar
 from gocore_etcd._errors import EtcdError, LostError
 from gocore_etcd._internal.election.run import Backoff, is_only_loss, should_retry, was_lost
 from gocore_etcd._internal.shared import lazy_imports
-from gocore_etcd._internal.shared.running_work import catches_closed_errors
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -72,7 +71,6 @@ def _resign_ignoring_loss(leadership: Leadership) -> None:
         leadership.resign()
 
 
-@catches_closed_errors
 def _resign_and_check_lost(leadership: Leadership, work_error: BaseException | None = None) -> bool:
     """Resign after the work has returned or raised. Return whether the leadership had been lost before."""
     try:

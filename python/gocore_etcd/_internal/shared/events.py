@@ -11,10 +11,9 @@ from abc import ABC, abstractmethod
 from enum import Enum
 from typing import TYPE_CHECKING, Any, Final, Generic, TypeVar
 
-from gocore_etcd._errors import ClosedError, DeadlineExceededError, EtcdError, WrongContextError, from_native
+from gocore_etcd._errors import ClosedError, DeadlineExceededError, EtcdError, WrongContextError, from_stream
 from gocore_etcd._internal.shared import dispatch
 from gocore_etcd._internal.shared.call import Call, unchanged_result
-from gocore_etcd._internal.shared.running_work import note_closed_error
 from gocore_etcd._internal.shared.threads import RLock
 from gocore_etcd._native import ErrorEvent
 from gocore_etcd._time import NANOS_PER_SECOND
@@ -115,7 +114,7 @@ class Events(EventSource[E]):
                     return NO_EVENT
                 last = self._buffer[-1]
                 if isinstance(last, ErrorEvent):
-                    event, failed = last.exception(from_native), True
+                    event, failed = last.exception(from_stream), True
                 elif isinstance(last, BaseException):
                     event, failed = last, True
                 else:
@@ -181,8 +180,6 @@ class Events(EventSource[E]):
     def _end_error(self) -> EtcdError:
         # Later calls get the same error, but without the tracebacks of earlier ones.
         failure = self._failure
-        if failure is None or isinstance(failure, ClosedError):
-            note_closed_error(None)
         return ClosedError(f"{self._op}: closed: nothing follows", op=self._op) if failure is None else _copy(failure)
 
 

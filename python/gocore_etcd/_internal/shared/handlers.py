@@ -18,7 +18,6 @@ from gocore_etcd._internal.shared import dispatch, pool
 from gocore_etcd._internal.shared.call import convert_answer
 from gocore_etcd._internal.shared.events import NO_EVENT, EventSource
 from gocore_etcd._internal.shared.log import emit
-from gocore_etcd._internal.shared.running_work import catches_closed_errors
 
 if TYPE_CHECKING:
     from types import TracebackType
@@ -179,7 +178,6 @@ class Subscription:
             self._source.take_answer(answer)
         return not self._cancelled
 
-    @catches_closed_errors
     def _next_event(self) -> Any:
         """Return the next event. When there is none, wait for the next in the background, and return NO_EVENT."""
         while not self._cancelled:

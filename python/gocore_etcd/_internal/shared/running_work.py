@@ -9,24 +9,18 @@ import sys
 import threading
 import weakref
 from contextvars import ContextVar
-from typing import TYPE_CHECKING, Any, TypeVar
+from typing import TYPE_CHECKING, Any
 
 if TYPE_CHECKING:
     from asyncio import Task
-    from collections.abc import Callable
-    from types import CodeType, FrameType
 
     from gocore_etcd._native import WorkGuard
-
-F = TypeVar("F", bound="Callable[..., Any]")
 
 _jobs: ContextVar[tuple[weakref.ref[Work], ...]] = ContextVar("gocore_etcd_jobs", default=())
 """The jobs that the current code works for. Tasks and ``asyncio.to_thread`` inherit them."""
 
 _THREADS_INHERIT_CONTEXT = bool(getattr(sys.flags, "thread_inherit_context", False))
 """The default of free-threaded Python. The thread of a pool then keeps the jobs of the code that first needed it."""
-
-_catching_functions: set[CodeType] = set()
 
 
 def note_stop_seen() -> None:
@@ -46,20 +40,9 @@ def note_closed_error(client_id: int | None) -> None:
         return
     if any((job := reference()) is not None and job.is_own_job() for reference in _jobs.get()):
         return
-    frame: FrameType | None = sys._getframe()  # noqa: SLF001
-    while frame is not None:
-        if frame.f_code in _catching_functions:
-            return
-        frame = frame.f_back
     for job in _all_jobs.all():
         if client_id in {None, job.client_id}:
             job.guard.mark_interrupted()
-
-
-def catches_closed_errors(function: F) -> F:
-    """Mark a function of the library whose ClosedErrors never reach the application. Its calls cost nothing extra."""
-    _catching_functions.add(function.__code__)
-    return function
 
 
 def _current_task() -> Task[Any] | None:
