@@ -24,6 +24,9 @@ class Lock(calls.LockBase, LockLike):
 
     As a context manager it is unlocked at the end. Entering a lock that is no longer held raises LostError without
     running the body. Leaving a lock that was lost raises LostError after the body has run.
+
+    Unlike a ``threading.Lock``, it is held before its block begins. A second block of the same object does not wait,
+    and the first one to end unlocks it. That is logged, once. Let each thread or task call ``client.lock`` itself.
     """
 
     def unlock(self, *, timeout: Timeout = DEFAULT) -> None:

@@ -48,3 +48,34 @@ def test_semaphore_holders_and_readers_share_a_lock_and_are_listed(client, other
         assert (listed[0].token, listed[0].pid, listed[0].shared) == (first.token, os.getpid(), True)
     with client.lock("k", limit=1), pytest.raises(DeadlineExceededError):
         other_client.lock("k", shared=True, timeout=0.1)
+
+
+SHARED_LOCK_OBJECT = """
+import asyncio, logging, sys
+from gocore_etcd import Client, aio
+
+logging.basicConfig(stream=sys.stdout)
+
+async def enter_once():
+    async with aio.Client(ENDPOINT, prefix=PREFIX) as client, client.lock("a"), await client.lock("b"):
+        pass
+
+def lead(leadership):
+    with leadership:
+        pass
+
+asyncio.run(enter_once())
+with Client(ENDPOINT, prefix=PREFIX) as client:
+    client.run_as_leader("leader", "me")(lead)()
+    for name in "first", "second":
+        with client.lock(name) as lock, lock:
+            pass
+"""
+
+
+def test_only_a_second_block_of_one_lock_object_is_logged_and_only_once(script):
+    code, stdout, stderr = script.run(SHARED_LOCK_OBJECT)
+    assert code == 0, stderr
+    (warning,) = [line for line in stdout.splitlines() if "two `with` blocks" in line]
+    assert "/locks/first" in warning
+    assert "with client.lock(name):" in warning

@@ -14,6 +14,7 @@ from gocore_etcd._errors import DeadlineExceededError, LostError
 from gocore_etcd._internal.shared.arguments import Key, LeaseArgument, Value, key_bytes, lease_id, value_bytes
 from gocore_etcd._internal.shared.call import Call, unchanged_result
 from gocore_etcd._internal.shared.handlers import SingleEvent, Subscription
+from gocore_etcd._internal.shared.log import SingleWarning
 from gocore_etcd._internal.shared.releasable import ReleasableBase
 from gocore_etcd._internal.shared.running_work import Work, note_stop_seen
 from gocore_etcd._loss import LossReason, convert_loss_reason
@@ -27,6 +28,8 @@ if TYPE_CHECKING:
 
 N = TypeVar("N")
 W = TypeVar("W", bound="LockLikeBase")
+
+_SECOND_BLOCK = SingleWarning()
 
 
 class LosableBase(ReleasableBase):
@@ -83,6 +86,7 @@ class LockLikeBase(LosableBase):
     def __init__(self, client: ClientBase, native: Lock | Leadership | Run) -> None:
         self._work: list[Work] = []
         """One entry for each block that has not ended."""
+        self._was_entered = False
         super().__init__(client, native)
 
     @property
@@ -138,6 +142,14 @@ class LockLikeBase(LosableBase):
         if self._begin_work() is None:
             op = f"{self._op}.enter"
             raise LostError(f"{op}: lost: it is {self._state_labels[1]} any more key={self.key}", op=op, key=self.key)
+        # The end of a block releases it, so an earlier block is still running.
+        was_entered, self._was_entered = self._was_entered, True
+        if was_entered:
+            _SECOND_BLOCK.emit(
+                "%s is in two `with` blocks: neither waits, and the first to end releases it. "
+                "Let each thread or task acquire its own, as in `with client.lock(name):` (asyncio: `async with`)",
+                repr(self),
+            )
 
 
 def raise_if_taken(op: str, key: str, taken_by: str, wrap: Callable[[N], W]) -> Callable[[N | None], W]:
