@@ -3,10 +3,11 @@
 
 use std::time::{Duration, Instant};
 
+use futures_util::future::join_all;
 use gocore_etcd_core::{Client, ClientConfig, Error, ErrorKind, Range};
 use gocore_etcd_tests::{Cluster, eventually, needs};
 use tokio::task::JoinSet;
-use tokio::time::interval;
+use tokio::time::{interval, sleep};
 
 use crate::fixtures::{WAIT_TIMEOUT, client, connect_error};
 
@@ -98,6 +99,37 @@ async fn a_member_that_is_killed_frozen_or_cut_off_costs_no_read_and_only_writes
         };
         eventually(2 * WAIT_TIMEOUT, "the member that is back is used again", used).await;
     }
+}
+
+#[tokio::test]
+async fn a_write_seconds_after_the_election_does_not_return_to_the_frozen_leader() {
+    /// Longer than a client prefers the members that have reported the new leader.
+    const PAUSE: Duration = Duration::from_millis(3500);
+    let cluster = Cluster::start(3).await;
+    let put_in_turns = async |client: &Client| {
+        for _ in 0..3 {
+            client.kv().put("/k", "v").await.expect("a member that works gets the put");
+        }
+    };
+    let scenario = async || {
+        // The read of a third of them finds the frozen member by chance.
+        let clients = join_all((0..6).map(|_| client(cluster.endpoints()))).await;
+        join_all(clients.iter().map(put_in_turns)).await;
+        let old = cluster.leader().await;
+        cluster.freeze(old);
+        cluster.leader_other_than(old).await;
+        let frozen = &cluster.endpoints()[old];
+        join_all(clients.iter().map(async |client| {
+            client.kv().get("/k").await.expect("a read goes to another member");
+            // On a busy machine, the client takes etcd for slow, and its check may last longer than the pause.
+            let is_down =
+                async || client.status().endpoints.into_iter().find(|it| it.address == *frozen && it.state == "down");
+            tokio::join!(sleep(PAUSE), eventually(WAIT_TIMEOUT, "it finds the frozen member without a call", is_down));
+            put_in_turns(client).await;
+        }))
+        .await;
+    };
+    cluster.server(cluster.follower().await).check_unless_stalled(scenario).await;
 }
 
 #[tokio::test]

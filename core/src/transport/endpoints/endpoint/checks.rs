@@ -95,14 +95,33 @@ impl Endpoint {
 
     /// Never returns.
     pub(super) async fn check_when_requested(&self) {
+        let mut terms = self.shared.term.subscribe();
+        let mut known_term = *terms.borrow();
         loop {
-            self.checks.wake.notified().await;
+            tokio::select! {
+                biased;
+                () = self.checks.wake.notified() => {}
+                Ok(()) = terms.changed() => {
+                    let term = *terms.borrow_and_update();
+                    self.check_after_election(std::mem::replace(&mut known_term, term), term);
+                    continue;
+                }
+            }
             let Some(reason) = locked(&self.checks.requested).take() else { continue };
             let deadline = Deadline::after(SILENCE_TIMEOUT + self.target().slowness().get());
             if Box::pin(self.check(reason, deadline)).await.is_none() {
                 self.report(HealthSignal::ProbeRequested);
             }
             deadline.wait_until_passed().await;
+        }
+    }
+
+    /// This member may be the old leader, and frozen. Unless it is asked, it counts as healthy and gets a later write.
+    /// The first term that the client learns is no election, and an idle endpoint gets no connection for this.
+    fn check_after_election(&self, old_term: u64, new_term: u64) {
+        let is_election = (1..new_term).contains(&old_term);
+        if is_election && self.term() < new_term && self.unary().is_open() {
+            self.request_check(CheckReason::Other);
         }
     }
 
