@@ -118,10 +118,10 @@ pub(super) fn block_signals() -> libc::sigset_t {
     // Blocking these is undefined if the thread causes them. SIGABRT is blocked, because `abort` unblocks it.
     const SYNCHRONOUS_SIGNALS: [libc::c_int; 6] =
         [libc::SIGSEGV, libc::SIGBUS, libc::SIGFPE, libc::SIGILL, libc::SIGTRAP, libc::SIGSYS];
-    let mut blocked = MaybeUninit::<libc::sigset_t>::uninit();
-    let mut before = MaybeUninit::<libc::sigset_t>::uninit();
-    // SAFETY: `sigfillset` initialises `blocked`, the others read it; `pthread_sigmask` initialises `before`, and
-    // changes only the calling thread's mask.
+    let mut blocked = MaybeUninit::<libc::sigset_t>::zeroed();
+    let mut before = MaybeUninit::<libc::sigset_t>::zeroed();
+    // SAFETY: libc may write only the first 8 bytes of a set, so both start as zeros, which are valid for its integers.
+    // `pthread_sigmask` changes only the calling thread's mask.
     unsafe {
         libc::sigfillset(blocked.as_mut_ptr());
         for signal in SYNCHRONOUS_SIGNALS {
@@ -129,5 +129,26 @@ pub(super) fn block_signals() -> libc::sigset_t {
         }
         libc::pthread_sigmask(libc::SIG_BLOCK, blocked.as_ptr(), before.as_mut_ptr());
         before.assume_init()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::hint::black_box;
+
+    use super::*;
+
+    #[test]
+    fn the_previous_mask_has_no_bytes_that_were_left_on_the_stack() {
+        let mask_after = |filler: u8| {
+            let run = move || {
+                black_box(|| black_box([filler; 4096])[0])();
+                let mask = block_signals();
+                // SAFETY: a set consists of integers, without padding.
+                unsafe { std::mem::transmute::<libc::sigset_t, [u8; size_of::<libc::sigset_t>()]>(mask) }
+            };
+            thread::spawn(run).join().expect("no panic")
+        };
+        assert_eq!(mask_after(1), mask_after(2));
     }
 }

@@ -26,7 +26,7 @@ pub(super) fn has_enough_free() -> bool {
 /// The address range of this thread's stack, which grows down from the end.
 #[cfg(target_os = "linux")]
 fn bounds() -> Option<Range<usize>> {
-    let mut attributes = std::mem::MaybeUninit::<libc::pthread_attr_t>::uninit();
+    let mut attributes = std::mem::MaybeUninit::<libc::pthread_attr_t>::zeroed();
     let (mut lowest, mut size) = (ptr::null_mut(), 0);
     // SAFETY: the first call initialises `attributes` when it succeeds, and only then are they read, once, and
     // destroyed.
