@@ -176,6 +176,10 @@ class FileSource(DocumentSource):
     The file can be watched before it or its directory exists. Saving changes only the lines of changed values:
     comments, order and format stay. A file has no revisions: they are always 0, and ``if_revision`` may only be 0.
 
+    Managers that change one file at the same time lose no value, because they lock its directory with ``flock``. That
+    does not protect against editors and other writers without this lock, between the machines of a network file system,
+    or if somebody holds the lock for 250 ms: the file is then saved without it.
+
     A :class:`config.Manager` uses the ``load`` and ``save`` of a subclass. If only ``load`` is overridden, for example
     to decrypt values, the manager's writes fail with ReadOnlyError, so that the decrypted values never reach the file.
 

@@ -5,8 +5,10 @@
 //! - `update`: edits the file's current content; `save`: replaces a file atomically
 //! - `links`: finds the symbolic links on a path; `notifications`: receives the system's notifications of changes
 //! - `file_watch`: decides when to read the file, and what has changed
+//! - `directory_lock`: keeps two writers from losing a change
 //! - `passed_over`: finds a file with a similar name that is not read
 
+mod directory_lock;
 mod file_watch;
 mod links;
 mod notifications;
@@ -24,6 +26,7 @@ use std::time::Duration;
 
 use futures_util::future::{BoxFuture, FutureExt, TryFutureExt};
 
+use self::directory_lock::DirectoryLocker;
 pub use self::links::link_target;
 use super::document::Document;
 use super::patch::Patch;
@@ -53,6 +56,12 @@ const WRITE_GRACE_PERIOD: Duration = Duration::from_millis(50);
 /// 0600, in a directory with mode 0750). An existing file keeps its mode and, as far as the system allows, its owner.
 /// If the path is a symbolic link, the link stays and its target is replaced.
 ///
+/// Managers that change one file at the same time lose no value, also in different processes: each holds an `flock` on
+/// the directory while it compares and replaces the file. That does not protect against editors and other writers
+/// without this lock, or where the directory cannot be locked, as between the machines of a network file system. If
+/// somebody holds the lock for 250 ms, the file is saved without it, and this source does not wait again until it has
+/// had the lock.
+///
 /// A file can be watched before it or its directory exists. Symbolic links on the path are watched too, because
 /// Kubernetes replaces them when a ConfigMap changes. The system sends no notifications for some changes, for example
 /// when another machine writes to a network file system. These are noticed within 10 s.
@@ -77,6 +86,7 @@ struct FileState {
     /// The warnings that were last logged for the file.
     warnings: Mutex<Vec<String>>,
     has_named_passed_over: AtomicBool,
+    locker: DirectoryLocker,
 }
 
 impl FileSource {
@@ -106,6 +116,7 @@ impl FileSource {
             display_path: shown,
             warnings: Mutex::default(),
             has_named_passed_over: AtomicBool::new(false),
+            locker: DirectoryLocker::default(),
         })))
     }
 

@@ -7,6 +7,7 @@ mod denial;
 mod enums;
 mod etcd;
 mod expansion;
+mod file_writers;
 mod files;
 mod fixtures;
 mod flags;

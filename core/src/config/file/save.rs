@@ -8,6 +8,7 @@ use std::path::{Path, PathBuf};
 
 use tempfile::NamedTempFile;
 
+use super::directory_lock::DirectoryLock;
 use super::links::link_target;
 
 /// The new content of a file, in a temporary file in the same directory. Dropping this removes the temporary file.
@@ -36,9 +37,15 @@ impl NewFile {
         Ok(Self { temporary, target })
     }
 
-    /// Replaces the file atomically. Readers find either the old or the new content, even after a crash.
-    pub(super) fn replace(self) -> io::Result<()> {
+    pub(super) fn directory(&self) -> &Path {
+        directory(&self.target)
+    }
+
+    /// Replaces the file atomically. Readers find either the old or the new content, even after a crash. The lock
+    /// is released before the wait for the disk.
+    pub(super) fn replace(self, lock: Option<DirectoryLock>) -> io::Result<()> {
         self.temporary.persist(&self.target)?;
+        drop(lock);
         sync_directory(directory(&self.target));
         Ok(())
     }

@@ -73,10 +73,12 @@ impl FileState {
                 yaml::write_document(&wanted.entries).into_bytes()
             });
             let new = NewFile::write(&self.file, &content).map_err(|error| self.save_error(error))?;
+            // Creating a file needs no lock, because it fails if there is one.
+            let lock = bytes.as_ref().and_then(|_| self.locker.lock(new.directory()));
             if self.none_if_missing(self.read_without_grace_period())? != bytes {
                 continue;
             }
-            let saved = if bytes.is_some() { new.replace() } else { new.create() };
+            let saved = if bytes.is_some() { new.replace(lock) } else { new.create() };
             match saved {
                 Err(error) if bytes.is_none() && error.kind() == io::ErrorKind::AlreadyExists => {}
                 Err(error) => return Err(self.save_error(error)),

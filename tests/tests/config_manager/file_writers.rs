@@ -1,0 +1,38 @@
+//! Several writers change one file.
+
+use std::fs::File;
+use std::os::fd::AsRawFd;
+use std::time::{Duration, Instant};
+
+use gocore_etcd_core::config::Manager;
+use serde_json::json;
+
+use crate::fixtures::{Directory, manager, settings};
+
+/// How long a writer waits for the lock of the directory, as `FileSource` says.
+const MAX_LOCK_WAIT: Duration = Duration::from_millis(250);
+
+#[tokio::test]
+async fn two_managers_that_set_other_values_at_once_lose_none() {
+    let directory = Directory::with("a: 0\nb: 0\n");
+    for round in 1..200 {
+        let [first, second] = [(); 2].map(|()| Manager::new("app", json!({})).path(directory.path()));
+        let started = Instant::now();
+        tokio::try_join!(first.set("a", round), second.set("b", round)).expect("set");
+        if started.elapsed() < MAX_LOCK_WAIT {
+            assert_eq!(directory.read(), format!("a: {round}\nb: {round}\n"));
+        }
+    }
+}
+
+#[tokio::test]
+async fn a_write_waits_for_the_lock_of_the_directory_and_then_goes_on_without_it() {
+    let directory = Directory::with("host: a\n");
+    let locked = File::open(directory.path()).expect("a directory");
+    // SAFETY: plain system call on a descriptor that `locked` keeps open.
+    assert_eq!(unsafe { libc::flock(locked.as_raw_fd(), libc::LOCK_EX) }, 0);
+    let started = Instant::now();
+    manager(settings("a", 80)).path(directory.path()).set("host", "b").await.expect("set");
+    assert!(started.elapsed() >= MAX_LOCK_WAIT);
+    assert_eq!(directory.read(), "host: b\n");
+}
