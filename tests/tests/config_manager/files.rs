@@ -1,13 +1,15 @@
 //! A watched file is changed in all the ways that editors, deployments and Kubernetes use.
 
 use std::fs;
+use std::io::Write;
 use std::os::unix::fs::symlink;
 use std::path::{Path, PathBuf};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use gocore_etcd_core::config::{ConfigChange, FileSource, Source, SourceWatch};
 use gocore_etcd_core::{ErrorKind, Result};
 use gocore_etcd_tests::fixtures::poll_repeatedly;
+use gocore_etcd_tests::needs;
 use tempfile::TempDir;
 
 /// Less than the 10 s after which the file is checked without a notification.
@@ -158,4 +160,16 @@ async fn a_cancelled_next_loses_no_change() {
         let document = poll_repeatedly(async || watched.watch.next().await).await.expect("a change").document;
         assert_eq!(document.expect("a document").get("port").and_then(|port| port.as_i64()), Some(port));
     }
+}
+
+#[tokio::test]
+async fn a_file_is_not_read_for_a_second_while_its_writer_has_it_open() {
+    needs!(Linux);
+    let mut watched = watched_file();
+    watched.expect_port(1).await;
+    let started = Instant::now();
+    let mut writer = fs::File::create(watched.path("etc/app.yaml")).expect("opened");
+    writer.write_all(b"port: 2\n").expect("written");
+    watched.expect_port(2).await;
+    assert!(started.elapsed() >= Duration::from_secs(1));
 }

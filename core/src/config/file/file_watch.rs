@@ -15,8 +15,8 @@ use crate::config::flatten::leaves_unchecked;
 use crate::config::source::{ConfigChange, SourceWatch, changed_paths};
 use crate::config::value::Map;
 
-/// Saving a file causes several events. The file is read once there has been no event for this long, but at the latest
-/// after `MAX_DEBOUNCE_DELAY`.
+/// Saving a file causes several events. The file is read once there has been no event for this long, or for
+/// `MAX_DEBOUNCE_DELAY` if its writer has not closed it. Further events postpone that by at most `MAX_DEBOUNCE_DELAY`.
 const DEBOUNCE_DELAY: Duration = Duration::from_millis(50);
 const MAX_DEBOUNCE_DELAY: Duration = Duration::from_secs(1);
 /// Some programs delete or truncate a file before they write it again. A file counts as deleted after it was missing or
@@ -74,7 +74,8 @@ impl FileWatch {
                     self.reading = PendingRead::none();
                     let now = Instant::now();
                     let since = *self.first_event_at.get_or_insert(now);
-                    self.next_read_at = (now + DEBOUNCE_DELAY).min(since + MAX_DEBOUNCE_DELAY);
+                    let delay = if self.notifications.is_being_written() { MAX_DEBOUNCE_DELAY } else { DEBOUNCE_DELAY };
+                    self.next_read_at = now.min(since + MAX_DEBOUNCE_DELAY) + delay;
                 }
                 () = sleep_until(self.next_read_at) => return,
             }

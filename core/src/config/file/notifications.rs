@@ -20,7 +20,8 @@ mod system;
 /// What a [`Watcher`] reports.
 enum Event<'a> {
     /// An entry of a watched directory was created, written, renamed or removed.
-    Changed(&'a Path),
+    /// `is_open`: a program has written to it, and is yet to close it. Only Linux tells.
+    Changed { path: &'a Path, is_open: bool },
     /// A directory was removed or renamed, or events were dropped. The watcher must be replaced.
     Lost,
 }
@@ -28,6 +29,7 @@ enum Event<'a> {
 #[derive(Default)]
 pub(super) struct Notifications {
     changed: Arc<Notify>,
+    is_being_written: Arc<AtomicBool>,
     state: Mutex<State>,
 }
 
@@ -62,6 +64,11 @@ impl Notifications {
     /// Safe.
     pub(super) async fn changed(&self) {
         self.changed.notified().await;
+    }
+
+    /// Whether the last notification was of a write, after which the file was not closed.
+    pub(super) fn is_being_written(&self) -> bool {
+        self.is_being_written.load(Ordering::Acquire)
     }
 
     /// Watches all names that the path depends on now. Returns false if the system provides no notifications.
@@ -100,11 +107,15 @@ impl Notifications {
     fn watch(&self, resolved: ResolvedPath) -> io::Result<ActiveWatcher> {
         let has_lost_directory = Arc::new(AtomicBool::new(false));
         let (changed, names) = (Arc::clone(&self.changed), resolved.names.clone());
+        let is_being_written = Arc::clone(&self.is_being_written);
         // Weak, so that the end of a watcher that was replaced causes no read.
         let lost = Arc::downgrade(&has_lost_directory);
         let directories: Vec<_> = resolved.directories.keys().map(PathBuf::as_path).collect();
         let watcher = Watcher::start(&directories, move |event| match (event, lost.upgrade()) {
-            (Event::Changed(path), _) if names.contains(path) => changed.notify_one(),
+            (Event::Changed { path, is_open }, _) if names.contains(path) => {
+                is_being_written.store(is_open, Ordering::Release);
+                changed.notify_one();
+            }
             (Event::Lost, Some(lost)) => {
                 lost.store(true, Ordering::Release);
                 changed.notify_one();

@@ -58,3 +58,22 @@ async fn a_file_counts_as_deleted_only_if_it_stays_missing() {
 async fn a_file_that_is_not_there_yet_is_reported_at_once() {
     assert_eq!(watch().change_to_report(failed(ErrorKind::NotFound)).unwrap().unwrap(), ConfigChange::default());
 }
+
+#[cfg(target_os = "linux")]
+#[tokio::test]
+async fn the_wait_for_a_writer_ends_when_it_closes_the_file() {
+    use std::io::Write;
+
+    use gocore_etcd_tests::eventually;
+    use gocore_etcd_tests::fixtures::WAIT_TIMEOUT;
+
+    let directory = tempfile::tempdir().unwrap();
+    let mut watch = FileWatch::new(FileSource::new(directory.path(), "app").unwrap());
+    watch.next().await.unwrap();
+    let waits = || watch.notifications.is_being_written();
+    let mut writer = std::fs::File::create(directory.path().join("app.yaml")).unwrap();
+    writer.write_all(b"port: 1").unwrap();
+    eventually(WAIT_TIMEOUT, "the write is noticed", async || waits().then_some(())).await;
+    drop(writer);
+    eventually(WAIT_TIMEOUT, "the close is noticed", async || (!waits()).then_some(())).await;
+}

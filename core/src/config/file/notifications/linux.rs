@@ -59,7 +59,8 @@ fn report_until_lost(
                 return Ok(());
             }
             for (_, directory) in directories.iter().filter(|(watch, _)| *watch == event.wd) {
-                report(Event::Changed(&directory.join(event.name.unwrap_or_default())));
+                let path = &directory.join(event.name.unwrap_or_default());
+                report(Event::Changed { path, is_open: event.mask.contains(EventMask::MODIFY) });
             }
         }
     }

@@ -23,7 +23,9 @@ impl Watcher {
         let on_event = move |event: notify::Result<notify::Event>| match event {
             // Reads include our own.
             Ok(event) if event.kind.is_access() => {}
-            Ok(event) if !is_loss(&event) => event.paths.iter().for_each(|path| report(Event::Changed(path))),
+            Ok(event) if !is_loss(&event) => {
+                event.paths.iter().for_each(|path| report(Event::Changed { path, is_open: false }));
+            }
             _ => report(Event::Lost),
         };
         let mut watcher = notify::recommended_watcher(on_event).map_err(io::Error::other)?;
