@@ -17,6 +17,7 @@ mod save;
 mod text;
 mod update;
 
+use std::fmt;
 use std::fs::{self, File};
 use std::io::{self, Read};
 use std::path::{Path, PathBuf};
@@ -30,6 +31,7 @@ use self::directory_lock::DirectoryLocker;
 pub use self::links::link_target;
 use super::document::Document;
 use super::patch::Patch;
+use super::raw_value::RawMap;
 use super::source::{Source, SourceWatch, name_or_default};
 use super::yaml;
 use crate::base::blocking;
@@ -78,7 +80,24 @@ const WRITE_GRACE_PERIOD: Duration = Duration::from_millis(50);
 /// removed, the comments on its lines go too, and comments do not move with the items of a list. A single file that is
 /// mounted into a container cannot be replaced: mount its directory.
 #[derive(Clone, Debug)]
-pub struct FileSource(Arc<FileState>);
+pub struct FileSource {
+    state: Arc<FileState>,
+    /// Only in the source of a manager: what that has loaded or saved since its watch last read the file.
+    seen_by_manager: Option<Arc<Mutex<Option<SeenContent>>>>,
+}
+
+/// What a file had at some time.
+enum SeenContent {
+    Document(Arc<RawMap>),
+    Missing,
+}
+
+/// Shows no values, which may be secrets.
+impl fmt::Debug for SeenContent {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("..")
+    }
+}
 
 /// The file of a source, shared by the source's clones.
 #[derive(Debug)]
@@ -114,19 +133,30 @@ impl FileSource {
         }
         // Otherwise it would be another file after the program has changed its directory.
         let file = std::path::absolute(&file).unwrap_or(file);
-        Ok(Self(Arc::new(FileState {
+        let state = FileState {
             file,
             display_path: shown,
             warnings: Mutex::default(),
             has_named_passed_over: AtomicBool::new(false),
             locker: DirectoryLocker::default(),
-        })))
+        };
+        Ok(Self { state: Arc::new(state), seen_by_manager: None })
+    }
+
+    fn note_seen(&self, document: Option<&Document>) {
+        if let Some(seen) = &self.seen_by_manager {
+            *locked(seen) = Some(document.map(Document::raw).map_or(SeenContent::Missing, SeenContent::Document));
+        }
+    }
+
+    fn take_seen(&self) -> Option<SeenContent> {
+        locked(self.seen_by_manager.as_ref()?).take()
     }
 
     /// Logs a warning, once, if another file was probably meant. `state` says what ours is like.
     async fn warn_of_passed_over(&self, state: &str) {
         match self.blocking(LOAD, |file_state| Ok(passed_over::advice(&file_state.file))).await {
-            Ok(Some(advice)) if !self.0.has_named_passed_over.swap(true, Ordering::Relaxed) => {
+            Ok(Some(advice)) if !self.state.has_named_passed_over.swap(true, Ordering::Relaxed) => {
                 tracing::warn!(file = self.name(), "{state}; {advice}");
             }
             Ok(_) => {}
@@ -140,7 +170,7 @@ impl FileSource {
         op: &'static str,
         work: W,
     ) -> impl Future<Output = Result<T>> + use<T, W> {
-        let (file_state, for_error) = (Arc::clone(&self.0), Arc::clone(&self.0));
+        let (file_state, for_error) = (Arc::clone(&self.state), Arc::clone(&self.state));
         blocking::run(move || work(&file_state))
             .unwrap_or_else(move |failure| Err(failure.into_error(op).with_key(&for_error.display_path)))
     }
@@ -148,15 +178,16 @@ impl FileSource {
 
 impl Source for FileSource {
     fn name(&self) -> &str {
-        &self.0.display_path
+        &self.state.display_path
     }
 
     fn load(&self) -> BoxFuture<'_, Result<Document>> {
         let loading = self.blocking(LOAD, |file_state| file_state.parse(&file_state.read()?));
         async {
-            let loaded = loading.await;
+            let loaded = loading.await.inspect(|document| self.note_seen(Some(document)));
             if loaded.as_ref().is_err_and(|error| error.kind() == ErrorKind::NotFound) {
                 self.warn_of_passed_over("there is no such file").await;
+                self.note_seen(None);
             }
             loaded
         }
@@ -182,7 +213,12 @@ impl Source for FileSource {
 
     fn edit<'a>(&'a self, patch: &'a Patch) -> Option<BoxFuture<'a, Result<Document>>> {
         let patch = patch.clone();
-        Some(self.blocking(SAVE, move |file_state| file_state.edit(&patch)).boxed())
+        let saving = self.blocking(SAVE, move |file_state| file_state.edit(&patch));
+        Some(saving.inspect_ok(|document| self.note_seen(Some(document))).boxed())
+    }
+
+    fn managed(&self) -> Option<Arc<dyn Source>> {
+        Some(Arc::new(Self { state: Arc::clone(&self.state), seen_by_manager: Some(Arc::default()) }))
     }
 
     fn note_only_defaults(&self) -> BoxFuture<'_, ()> {

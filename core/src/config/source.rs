@@ -105,9 +105,9 @@ pub trait Source: Send + Sync {
         }
     }
 
-    /// Returns this source in the form that a configuration manager uses. The manager calls [`Source::approve`] for
+    /// Returns this source in the form that a configuration manager uses. The manager calls [`Source::approval`] for
     /// each document that may be cached, so that the program can start while the store (such as etcd) is
-    /// unavailable. None if the source caches nothing.
+    /// unavailable. A file remembers what the manager has seen of it. None if the source needs no such form.
     #[doc(hidden)]
     fn managed(&self) -> Option<Arc<dyn Source>> {
         None

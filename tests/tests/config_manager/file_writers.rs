@@ -5,9 +5,10 @@ use std::os::fd::AsRawFd;
 use std::time::{Duration, Instant};
 
 use gocore_etcd_core::config::Manager;
+use gocore_etcd_tests::eventually;
 use serde_json::json;
 
-use crate::fixtures::{Directory, manager, settings};
+use crate::fixtures::{Directory, WAIT_TIMEOUT, manager, settings};
 
 /// How long a writer waits for the lock of the directory, as `FileSource` says.
 const MAX_LOCK_WAIT: Duration = Duration::from_millis(250);
@@ -35,4 +36,16 @@ async fn a_write_waits_for_the_lock_of_the_directory_and_then_goes_on_without_it
     manager(settings("a", 80)).path(directory.path()).set("host", "b").await.expect("set");
     assert!(started.elapsed() >= MAX_LOCK_WAIT);
     assert_eq!(directory.read(), "host: b\n");
+}
+
+#[tokio::test]
+async fn a_watching_manager_follows_a_file_that_is_put_back_right_after_its_set() {
+    let directory = Directory::with("host: a");
+    let manager = manager(settings("a", 80)).path(directory.path());
+    manager.start_watch().await.expect("watch");
+    for _ in 0..3 {
+        manager.set("host", "b").await.expect("set");
+        directory.write("host: a");
+        eventually(WAIT_TIMEOUT, "it has the file's host", async || (manager.get().host == "a").then_some(())).await;
+    }
 }

@@ -7,7 +7,7 @@ use futures_util::future::{BoxFuture, FutureExt};
 use tokio::time::{Instant, sleep_until};
 
 use super::notifications::Notifications;
-use super::{FileSource, LOAD};
+use super::{FileSource, LOAD, SeenContent};
 use crate::base::error::{Error, ErrorKind, Result};
 use crate::base::tasks::PendingRead;
 use crate::config::document::Document;
@@ -106,7 +106,12 @@ impl FileWatch {
             Ok(None) => Report::Missing,
             Err(error) => Report::Error(error.to_string()),
         };
-        if self.reported.as_ref() == Some(&report) {
+        // A manager may have loaded or saved a content that was gone again before this read.
+        let seen = self.source.take_seen().map(|seen| match seen {
+            SeenContent::Document(raw) => Report::Document(raw.comparison_form()),
+            SeenContent::Missing => Report::Missing,
+        });
+        if self.reported.as_ref() == Some(&report) && seen.is_none_or(|seen| seen == report) {
             return None;
         }
         self.reported = Some(report);

@@ -101,7 +101,7 @@ async fn a_saved_file_keeps_its_comments_and_its_byte_order_mark() {
 /// Saves `level: debug` while somebody else does something to the file.
 fn save_during(fixture: &Fixture, concurrent_edit: impl Fn(PathBuf)) -> Result<Document> {
     let tries = Cell::new(0);
-    fixture.source.0.update(|stored| {
+    fixture.source.state.update(|stored| {
         tries.set(tries.get() + 1);
         if tries.get() == 1 {
             concurrent_edit(fixture.file());
@@ -139,7 +139,7 @@ async fn ignored_parts_of_a_file_cause_warnings_with_their_lines() {
     let fixture = with_file("port: 1\npassword: !Pa55word\n---\nport: 2\n");
     assert_eq!(fixture.source.load().await.unwrap(), document("port: 1\npassword: ''"));
     let line = |warning: &String| warning.split([' ', ',']).nth(1).unwrap().parse::<usize>().unwrap();
-    let lines = || fixture.source.0.warnings.lock().unwrap().iter().map(line).collect::<Vec<_>>();
+    let lines = || fixture.source.state.warnings.lock().unwrap().iter().map(line).collect::<Vec<_>>();
     assert_eq!(lines(), [2, 3]);
     fs::write(fixture.file(), "port: 1\n").unwrap();
     fixture.source.load().await.unwrap();

@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use super::*;
+use crate::config::source::Source;
 use crate::config::value::Value;
 
 fn watch() -> FileWatch {
@@ -76,4 +77,22 @@ async fn the_wait_for_a_writer_ends_when_it_closes_the_file() {
     eventually(WAIT_TIMEOUT, "the write is noticed", async || waits().then_some(())).await;
     drop(writer);
     eventually(WAIT_TIMEOUT, "the close is noticed", async || (!waits()).then_some(())).await;
+}
+
+#[tokio::test]
+async fn a_managers_watch_reports_the_same_content_again_only_if_the_manager_has_seen_another() {
+    let directory = tempfile::tempdir().unwrap();
+    let write = |text: &str| std::fs::write(directory.path().join("app.yaml"), text).unwrap();
+    let source = FileSource::new(directory.path(), "app").unwrap();
+    for (seen_by_manager, other, reports_again) in
+        [(Some(Arc::default()), 2, true), (Some(Arc::default()), 1, false), (None, 2, false)]
+    {
+        let mut watch = FileWatch::new(FileSource { seen_by_manager, ..source.clone() });
+        assert!(watch.change_to_report(with_port(1)).is_some());
+        write(&with_port(other).unwrap().to_yaml());
+        watch.source.load().await.unwrap();
+        assert!(!format!("{:?}", watch.source).contains("Server"));
+        assert_eq!(watch.change_to_report(with_port(1)).is_some(), reports_again);
+        assert!(watch.change_to_report(with_port(1)).is_none());
+    }
 }
