@@ -96,6 +96,7 @@ class Manager(ManagerBase[T]):
         start_with_last_accepted: whether the program starts with the settings that it has accepted last, if the first
             read refuses those in etcd. That needs a client with a ``cache_dir``. A warning, :attr:`last_error` and
             :meth:`age` say that they are old. Settings count as accepted when their change handlers have returned.
+            It also applies if a value in etcd is not valid YAML, but not if a file is invalid.
         report: whether the manager keeps a report in etcd for each of its sources there while it watches, for
             ``gocore-etcd config status`` and ``--wait``. A change is ``applied`` when the change handlers have
             returned, ``failed`` if one has raised, or ``refused``. A report names refused, hidden and unknown paths,

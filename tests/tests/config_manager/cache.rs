@@ -237,6 +237,35 @@ async fn a_restarted_program_may_start_with_the_last_accepted_configuration_and_
     assert_eq!((manager.get().server.port, manager.last_error().is_none()), (82, true));
 }
 
+#[tokio::test]
+async fn the_last_accepted_document_stands_in_for_one_that_is_not_yaml_until_its_repair() {
+    let server = Server::plain().await;
+    let (cache, direct) = (cache_before_a_refused_port(&server).await, client_of(&server).await);
+    direct.kv().put(format!("{PREFIX}server.port"), "*").await.expect("put");
+    let client =
+        Client::connect(ClientConfig::new([server.endpoint()]).cache_dir(cache.path())).await.expect("connect");
+    let without_cache = etcd_manager(&direct).start_with_last_accepted(true);
+    for failing in [etcd_manager(&client), without_cache] {
+        assert_eq!(failing.read().await.expect_err("not YAML").kind(), ErrorKind::Malformed);
+    }
+
+    direct.kv().put("/go-core/config/other/host", "new").await.expect("put");
+    let overlay = client.config_source("other").expect("a source");
+    let manager = etcd_manager(&client).overlay(overlay).start_with_last_accepted(true);
+    let reported = HandlerCalls::of(&manager);
+    manager.start_watch().await.expect("watch");
+    assert_eq!(manager.get().as_ref(), &settings("new", 81));
+    // The watch has connected when it reports the value.
+    while !reported.next().await.contains("server.port") {}
+    assert_eq!(manager.last_error().expect("an error").kind(), ErrorKind::Malformed);
+    assert!(manager.age() >= Some(DAY), "{:?}", manager.age());
+
+    direct.kv().put(format!("{PREFIX}server.port"), "82").await.expect("put");
+    let is_current = || manager.get().server.port == 82 && manager.age() == Some(Duration::ZERO);
+    eventually(WAIT_TIMEOUT, "it is current", async || is_current().then_some(())).await;
+    assert!(manager.last_error().is_none());
+}
+
 /// A cache directory with yesterday's accepted port 81, while etcd has the refused port 0.
 async fn cache_before_a_refused_port(server: &Server) -> tempfile::TempDir {
     let cache = tempfile::tempdir().expect("a directory");

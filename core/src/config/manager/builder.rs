@@ -187,6 +187,9 @@ impl<T: DeserializeOwned + Send + Sync + 'static, State> Manager<T, State> {
     /// [`Manager::start_watch`]. A warning in the log, [`last_error`](Manager::last_error) and [`age`](Manager::age) say that
     /// the configuration is old.
     ///
+    /// A source in etcd with a value that is not valid YAML gets its last accepted document too, while the other sources
+    /// load as usual. A file with invalid YAML still fails the start.
+    ///
     /// A configuration counts as accepted when its change handlers have returned. The client need not be lazy. A later
     /// read reports that the configuration in etcd is refused.
     pub fn start_with_last_accepted(self, enabled: bool) -> Self {

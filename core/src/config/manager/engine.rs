@@ -182,7 +182,8 @@ impl<V: Clone + Send + Sync + 'static> Engine<V> {
 
     async fn read_sources(&self, starts_watch: bool) -> Result<Candidate<V>> {
         self.0.load_environment()?;
-        self.0.load_all(MissingBase::SaveDefaults).await.map_err(|error| error.with_op(READ))?;
+        let is_start = starts_watch || self.0.active().base.is_none();
+        self.0.load_all(MissingBase::SaveDefaults, is_start).await.map_err(|error| error.with_op(READ))?;
         Candidate::read(&self.0, self.0.last_accepted(starts_watch).await)
     }
 

@@ -122,6 +122,11 @@ impl Layers {
         is_up_to_date
     }
 
+    /// Gives a source its first document. Its error stays.
+    pub(super) fn use_if_never_loaded(&mut self, source: usize, document: &Document) {
+        self.sources[source].use_if_never_loaded(document);
+    }
+
     /// Records that a source could not be loaded.
     pub(super) fn on_load_error(&mut self, source: usize, error: &Error) {
         // A watch continues after an outage, but does not report a document that has not changed. So nothing would

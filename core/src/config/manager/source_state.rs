@@ -37,6 +37,8 @@ pub(super) struct SourceState {
     last_set_at: Option<SuspendAwareInstant>,
     /// The age of the document at `last_set_at`. None unless it comes from a cache.
     cached_age: Option<Duration>,
+    /// Whether the cached document stands in for one that is not valid YAML, so that its age keeps growing.
+    is_stand_in: bool,
 }
 
 impl SourceState {
@@ -97,7 +99,7 @@ impl SourceState {
     /// Whether the document comes from a cache, and its source has not answered since.
     pub(super) fn is_cached(&self) -> bool {
         let has_answered = self.is_watched() && self.staleness.as_ref().is_some_and(Staleness::has_snapshot);
-        self.cached_age.is_some() && !has_answered
+        self.cached_age.is_some() && (!has_answered || self.is_stand_in)
     }
 
     pub(super) fn is_watched(&self) -> bool {
@@ -113,6 +115,13 @@ impl SourceState {
         }
         self.set(document.as_ref(), revision);
         true
+    }
+
+    pub(super) fn use_if_never_loaded(&mut self, cached: &Document) {
+        if self.version == 0 {
+            self.set(Some(cached), cached.revision());
+            self.is_stand_in = true;
+        }
     }
 
     /// As [`SourceState::on_load`], before a write. A watched document that was deleted is kept, as by its watch: the
@@ -144,6 +153,7 @@ impl SourceState {
         let is_superseded =
             change.revision < self.revision && change.revision >= self.watched_revision && self.cached_age.is_none();
         self.watched_revision = change.revision;
+        self.is_stand_in = false;
         match change.document {
             _ if is_superseded => {}
             None if keep_if_deleted => {

@@ -154,7 +154,7 @@ impl<V: Clone + Send + Sync + 'static> Engine<V> {
             self.0.load(0, MissingBase::Leave).await
         } else {
             self.0.load_environment()?;
-            self.0.load_all(MissingBase::Leave).await
+            self.0.load_all(MissingBase::Leave, /* is_start */ false).await
         };
         loaded.map_err(|error| error.with_op(op))
     }

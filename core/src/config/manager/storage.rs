@@ -61,12 +61,34 @@ impl<V: Clone + Send + Sync + 'static> SharedState<V> {
         Ok(())
     }
 
-    /// Loads all sources concurrently.
-    pub(super) async fn load_all(&self, missing_base: MissingBase) -> Result<()> {
+    /// Loads all sources concurrently. `is_start`: whether this is the first read, or starts a watch.
+    pub(super) async fn load_all(&self, missing_base: MissingBase, is_start: bool) -> Result<()> {
         let sources = 0..self.settings().sources.len();
-        let loads: Vec<BoxFuture<'_, _>> = sources.map(|source| self.load(source, missing_base).boxed()).collect();
+        let load = |source| match is_start && self.settings().start_with_last_accepted {
+            true => self.load_or_use_last_accepted(source, missing_base).boxed(),
+            false => self.load(source, missing_base).boxed(),
+        };
+        let loads: Vec<BoxFuture<'_, _>> = sources.map(load).collect();
         try_join_all(loads).await?;
         self.layers().mark_read();
+        Ok(())
+    }
+
+    /// A source that is not valid YAML keeps its error and its last document, as in a program that was not restarted.
+    async fn load_or_use_last_accepted(&self, source: usize, missing_base: MissingBase) -> Result<()> {
+        let reset_count = self.layers().reset_count();
+        let error = match self.load(source, missing_base).await {
+            Err(error) if error.kind() == ErrorKind::Malformed => error,
+            loaded => return loaded,
+        };
+        let Some(document) = self.settings().sources[source].last_accepted(true).await else { return Err(error) };
+        let mut layers = self.layers();
+        if layers.reset_count() != reset_count {
+            return Err(error);
+        }
+        let age = document.age().unwrap_or_default();
+        tracing::warn!(error = %escape(&error), ?age, "starting with the last accepted configuration");
+        layers.use_if_never_loaded(source, &document);
         Ok(())
     }
 
