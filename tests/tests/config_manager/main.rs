@@ -11,6 +11,7 @@ mod file_writers;
 mod files;
 mod fixtures;
 mod flags;
+mod late_refusal;
 mod lists;
 mod manager;
 mod names;

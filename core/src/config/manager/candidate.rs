@@ -256,7 +256,10 @@ impl<V: Clone + Send + Sync + 'static> Candidate<V> {
             log_warnings(&settings.name, &replaced_strings::warnings(&merged, &settings.names));
         }
         let mut layers = self.shared.layers();
-        if layers.reset_count() == self.generation.reset_count && self.patch.is_none() {
+        // The sources may have been repaired while the program was deciding.
+        let active = self.shared.active();
+        let is_late = || merged != active.merged && self.shared.merged(&layers, &layers.base()) == *active.merged;
+        if layers.reset_count() == self.generation.reset_count && self.patch.is_none() && !is_late() {
             *self.shared.refused_base() = Some(self.base);
             layers.on_refusal(error.clone());
             layers.record_refused(self.generation, merged, reason);
