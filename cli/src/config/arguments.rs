@@ -75,8 +75,10 @@ pub(super) enum Command {
         #[command(flatten)]
         wait: WaitFlags,
     },
-    /// Remove one value
-    #[command(after_help = "Example: gocore-etcd config unset billing server.port")]
+    /// Remove one value, or a map with all its values
+    #[command(after_help = "A map stays when its last value is removed, and programs still read it.\n\n\
+        Example: gocore-etcd config unset billing tracing.share\n         \
+        gocore-etcd config unset billing tracing")]
     Unset {
         /// The name of the configuration
         name: String,

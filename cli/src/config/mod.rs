@@ -20,7 +20,9 @@ mod write;
 use std::collections::BTreeSet;
 use std::process::ExitCode;
 
-use gocore_etcd_core::config::engine::{Editor, NestedPolicy, PreviousValue, RawValue, Saved, ValueKind, escape};
+use gocore_etcd_core::config::engine::{
+    Editor, NestedPolicy, PreviousValue, RawValue, Saved, ValueKind, escape, shell_word,
+};
 use gocore_etcd_core::{Client, ConfigSourceOptions, Document, ErrorKind, EtcdSource};
 use serde_json::json;
 
@@ -59,7 +61,7 @@ pub(crate) async fn run(
             write(&name, flags, wait).await?.run(async |source| set(source, &name, &path, &value, text).await).await?;
         }
         Command::Unset { name, path, flags, wait } => {
-            write(&name, flags, wait).await?.run(async |source| Ok(Editor(source).unset(&path).await?)).await?;
+            write(&name, flags, wait).await?.run(async |source| unset(source, suggest, &name, &path).await).await?;
         }
         Command::Delete { name, recursive, keep_nested, flags } => {
             let nested = match (recursive, keep_nested) {
@@ -196,6 +198,17 @@ async fn warn_of_index_in_map(source: &EtcdSource, path: &str) {
     if source.load().await.is_ok_and(|stored| stored.get(parent).is_some_and(|value| value.as_map().is_some())) {
         print_message(&format!("warning: {parent} is a map with the key 0; for a list, unset it and set it to []"));
     }
+}
+
+async fn unset(source: &EtcdSource, suggest: &Suggestions, name: &str, path: &str) -> CliResult<Saved> {
+    let saved = Editor(source).unset(path).await?;
+    if let Some(map) = saved.emptied_map(path) {
+        let command = format!("{} {}", suggest.command("unset", name), shell_word(&map));
+        print_message(&format!(
+            "{map} stays as a map without values, which programs still read; `{command}` removes it"
+        ));
+    }
+    Ok(saved)
 }
 
 async fn delete(source: &EtcdSource, suggest: &Suggestions, name: &str, nested: NestedPolicy) -> CliResult<Saved> {

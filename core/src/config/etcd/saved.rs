@@ -1,6 +1,8 @@
 //! What a save has changed and recorded.
 
 use super::leaves::{StoredState, encode};
+use crate::config::letter_case::Matching;
+use crate::config::path::{Node, Path, value_at};
 use crate::config::report::Target;
 
 /// What a save has recorded in the version history.
@@ -64,6 +66,18 @@ impl Saved {
         // The empty key only marks an empty document.
         let mut keys = before.leaves.keys().chain(self.after.leaves.keys()).filter(|key| !key.is_empty());
         !keys.any(|key| differs(before, key) && differs(stored, key))
+    }
+
+    /// If removing `path` has left an empty map: the path of the outermost map that contains nothing else.
+    pub fn emptied_map(&self, path: &str) -> Option<String> {
+        let before = self.before.as_ref()?.readable_document("").raw();
+        let (keys, _) = Path::parse_for(path, &before.entries, Matching::Case).find(&before.entries, Matching::Case)?;
+        // None inside a list.
+        let sizes = (1..keys.len()).map(|length| Some(value_at(&before.entries, &keys[..length])?.entries()?.len()));
+        let emptied = sizes.collect::<Option<Vec<_>>>()?.into_iter().rev().take_while(|size| *size == 1).count();
+        // The document lacks values that are not valid YAML, which the map may still have.
+        let is_complete = self.after.malformed_leaves().next().is_none();
+        (emptied > 0 && is_complete).then(|| Path::of(&keys[..keys.len() - emptied]).to_string())
     }
 
     /// False if the same bytes were stored before.
