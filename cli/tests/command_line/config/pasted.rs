@@ -73,6 +73,7 @@ async fn the_advice_about_a_name_with_a_dot_gives_both_loggers_their_level() {
         let [warning] = &log.lines(&["WARN"])[..] else { panic!("{}", log.text()) };
         paste(&shell, &format!("gocore-etcd config unset shop {}", between(warning, "unset` the path ", ", and")))
             .await;
+        assert_eq!(levels().await, expected, "the file's level applies again");
         paste(&shell, &format!("gocore-etcd config set shop {} DEBUG", between(warning, "`config set` ", " ("))).await;
         expected[name] = "DEBUG".into();
         assert_eq!(levels().await, expected);

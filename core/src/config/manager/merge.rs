@@ -224,7 +224,7 @@ fn has_no_values(value: &RawValue) -> bool {
 }
 
 /// The values of the keys that start with `name` and a dot.
-fn dotted_under<V>(index: &BTreeMap<String, V>, name: String) -> impl Iterator<Item = &V> {
+pub(super) fn dotted_under<V>(index: &BTreeMap<String, V>, name: String) -> impl Iterator<Item = &V> {
     let start = name + ".";
     index.range(start.clone()..).take_while(move |(key, _)| key.starts_with(&start)).map(|(_, value)| value)
 }

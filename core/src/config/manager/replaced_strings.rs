@@ -1,6 +1,7 @@
 //! Finds strings that a map of a higher layer has replaced. The map is probably a name with a dot that was set without
 //! quotes, such as `sqlalchemy.pool` beside `sqlalchemy`. No I/O.
 
+use super::merge::dotted_under;
 use super::similar_names::{MAX_WARNINGS, without_secrets};
 use crate::base::escape::shell_word;
 use crate::config::declared_names::Names;
@@ -19,7 +20,8 @@ fn add_warnings<'a>(map: &'a RawMap, names: &Names, keys: &mut Vec<&'a str>, war
         if let RawValue::Map(below) = value {
             keys.push(key);
             if below.replaces_string && warnings.len() < MAX_WARNINGS && !is_declared(keys, below, names) {
-                warnings.push(warning(keys, below));
+                let has_longer_names = dotted_under(&map.entries, key.clone()).next().is_some();
+                warnings.push(warning(keys, below, has_longer_names));
             }
             add_warnings(below, names, keys, warnings);
             keys.pop();
@@ -35,7 +37,7 @@ fn is_declared(keys: &[&str], map: &RawMap, names: &Names) -> bool {
         || map.entries.keys().any(|name| names.is_field(&keys, name))
 }
 
-fn warning(keys: &[&str], map: &RawMap) -> String {
+fn warning(keys: &[&str], map: &RawMap, has_longer_names: bool) -> String {
     let value_keys = [keys, &map.keys_of_first_value()].concat();
     let value = Path::of(value_keys.iter().copied());
     let replaced = format!("a map of a higher layer replaces the string at {:?}", without_secrets(keys));
@@ -43,12 +45,14 @@ fn warning(keys: &[&str], map: &RawMap) -> String {
         return format!("{replaced}; if a name with a dot was meant, unset the map, and write the name in quotes");
     }
     // While the nested value is stored, a path with quotes finds that one too.
-    let unset = format!("`config unset` the path {}", shell_word(&value.to_string()));
+    // Beside longer names, the stored map may also have their values, and is ignored once it is empty.
+    let unset = Path::of(if has_longer_names { &value_keys[..] } else { keys }.iter().copied());
+    let unset = format!("`config unset` the path {}", shell_word(&unset.to_string()));
     match map.entries.is_empty() {
         true => format!("{replaced}; it is empty, so {unset}"),
         false => format!(
-            "{replaced}; if a name with a dot was meant, {unset}, and then `config set` {} (in a file, write the name as \
-             one key)",
+            "{replaced}; if a name with a dot was meant, {unset}, and then `config set` {} (likewise any other \
+             value of that map; in a file, write the name as one key)",
             shell_word(&value.with_one_name_from(keys.len() - 1))
         ),
     }
