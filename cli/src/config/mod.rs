@@ -20,9 +20,7 @@ mod write;
 use std::collections::BTreeSet;
 use std::process::ExitCode;
 
-use gocore_etcd_core::config::engine::{
-    Editor, NestedPolicy, PreviousValue, RawValue, Saved, ValueKind, escape, shell_word,
-};
+use gocore_etcd_core::config::engine::{Editor, NestedPolicy, PreviousValue, RawValue, Saved, ValueKind, escape};
 use gocore_etcd_core::{Client, ConfigSourceOptions, Document, ErrorKind, EtcdSource};
 use serde_json::json;
 
@@ -58,7 +56,10 @@ pub(crate) async fn run(
         Command::Get { name, path, version } => get(&load(&open(&name)?, version).await?, &name, path, output)?,
         Command::Set { name, path, value, text, flags, wait, .. } => {
             let value = value.map_or_else(file::read_value, Ok)?;
-            write(&name, flags, wait).await?.run(async |source| set(source, &name, &path, &value, text).await).await?;
+            write(&name, flags, wait)
+                .await?
+                .run(async |source| set(source, suggest, &name, &path, &value, text).await)
+                .await?;
         }
         Command::Unset { name, path, flags, wait } => {
             write(&name, flags, wait).await?.run(async |source| unset(source, suggest, &name, &path).await).await?;
@@ -169,10 +170,16 @@ fn warn_of_json_changes(paths: &[String]) {
     }
 }
 
-async fn set(source: &EtcdSource, name: &str, path: &str, given: &str, is_string: bool) -> CliResult<Saved> {
+async fn set(
+    source: &EtcdSource,
+    suggest: &Suggestions,
+    name: &str,
+    path: &str,
+    given: &str,
+    is_string: bool,
+) -> CliResult<Saved> {
     let value = if is_string { value::string(given) } else { value::parse(given) };
     let (saved, previous) = Editor(source).set(path, &value).await?;
-    let is_new = !matches!(previous, PreviousValue::Value(_));
     match previous {
         PreviousValue::NoConfiguration => print_message(&format!("{name} did not exist and was created")),
         PreviousValue::Value(before) if !is_string => match (before.kind(), value.kind()) {
@@ -184,26 +191,20 @@ async fn set(source: &EtcdSource, name: &str, path: &str, given: &str, is_string
         },
         PreviousValue::Value(_) | PreviousValue::NoValue => {}
     }
-    if is_new {
-        warn_of_index_in_map(source, path).await;
+    if let Some((map, key)) = saved.created_map_with_index(path) {
+        print_message(&format!(
+            "warning: {map} is a map with the key {key}, not a list. A list of a lower layer must be set as a whole: \
+             if you meant an item, run `{}`, and then set {map} to the whole list",
+            suggest.unset(name, &map)
+        ));
     }
     Ok(saved)
-}
-
-/// Warns if a new path such as `servers.0.port` has created a map, where a list was probably meant.
-async fn warn_of_index_in_map(source: &EtcdSource, path: &str) {
-    let path = format!("{path}.");
-    let Some((parent, _)) = path.rsplit_once(".0.") else { return };
-    // The value is set, so a failed read is no error of the command.
-    if source.load().await.is_ok_and(|stored| stored.get(parent).is_some_and(|value| value.as_map().is_some())) {
-        print_message(&format!("warning: {parent} is a map with the key 0; for a list, unset it and set it to []"));
-    }
 }
 
 async fn unset(source: &EtcdSource, suggest: &Suggestions, name: &str, path: &str) -> CliResult<Saved> {
     let saved = Editor(source).unset(path).await?;
     if let Some(map) = saved.emptied_map(path) {
-        let command = format!("{} {}", suggest.command("unset", name), shell_word(&map));
+        let command = suggest.unset(name, &map);
         print_message(&format!(
             "{map} stays as a map without values, which programs still read; `{command}` removes it"
         ));

@@ -16,8 +16,19 @@ impl Suggestions {
 
     /// The subcommand `action` for the configuration `name`.
     pub(super) fn command(&self, action: &str, name: &str) -> String {
+        self.command_with(action, name, None)
+    }
+
+    /// The command that removes `path` from the configuration `name`.
+    pub(super) fn unset(&self, name: &str, path: &str) -> String {
+        self.command_with("unset", name, Some(path))
+    }
+
+    fn command_with(&self, action: &str, name: &str, path: Option<&str>) -> String {
+        let arguments = || [name].into_iter().chain(path);
         let nested = if name.contains('/') { " --allow-nested-name" } else { "" };
-        let separator = if name.starts_with('-') { " --" } else { "" };
-        format!("{}{nested} {action}{separator} {}", self.start, shell_word(name))
+        let separator = if arguments().any(|argument| argument.starts_with('-')) { " --" } else { "" };
+        let words: Vec<_> = arguments().map(shell_word).collect();
+        format!("{}{nested} {action}{separator} {}", self.start, words.join(" "))
     }
 }

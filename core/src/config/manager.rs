@@ -37,7 +37,7 @@ mod layers;
 mod merge;
 mod problems;
 mod reading;
-mod replaced_strings;
+mod replaced_values;
 mod reporting;
 mod setup;
 mod shared_state;

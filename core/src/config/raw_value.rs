@@ -59,8 +59,8 @@ pub struct RawMap {
     pub(crate) is_from_variables: bool,
     /// Whether this is a whole document from etcd or its cache.
     pub(crate) is_from_etcd: bool,
-    /// Whether the map has taken the place of a lower layer's string that was not empty.
-    pub(crate) replaces_string: bool,
+    /// Set if the map has taken the place of a lower layer's string or list that was not empty.
+    pub(crate) replaces: Option<ValueKind>,
     /// For a map that is one variant of a union.
     pub(crate) variant: Option<Variant>,
 }

@@ -134,3 +134,19 @@ async fn unset_names_the_outermost_map_that_it_has_emptied_with_the_command_that
     paste(&shell, between(&said, "; `", "` removes it")).await;
     assert_eq!(shell.config(&["get", "shop", "--json"], 0).await.json(), json!({"limits": {"default": 1}}));
 }
+
+#[tokio::test]
+async fn set_warns_if_it_creates_a_map_whose_key_looks_like_an_index() {
+    let shell = Shell::open().await;
+    shell.config(&["set", "shop", "hosts", "[a]"], 0).await;
+    for (path, map) in [("servers.1.port", "servers"), ("-x.12", "-x")] {
+        let said = shell.config(&["set", "--", "shop", path, "9"], 0).await.err;
+        assert!(said.contains(&format!("{map} is a map")) && said.contains("set as a whole"), "{said}");
+        paste(&shell, between(&said, "run `", "`, and then")).await;
+    }
+    assert_eq!(shell.config(&["get", "shop", "--json"], 0).await.json(), json!({"hosts": ["a"]}));
+    shell.config(&["set", "shop", "shards.1.port", "9"], 0).await;
+    for path in ["shards.1.host", "shards.2", "pages.404", "hosts.1"] {
+        assert_eq!(shell.config(&["set", "shop", path, "b"], 0).await.err, "", "{path}");
+    }
+}

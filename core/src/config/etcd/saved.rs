@@ -2,7 +2,7 @@
 
 use super::leaves::{StoredState, encode};
 use crate::config::letter_case::Matching;
-use crate::config::path::{Node, Path, value_at};
+use crate::config::path::{Node, Path, index, value_at};
 use crate::config::report::Target;
 
 /// What a save has recorded in the version history.
@@ -78,6 +78,20 @@ impl Saved {
         // The document lacks values that are not valid YAML, which the map may still have.
         let is_complete = self.after.malformed_leaves().next().is_none();
         (emptied > 0 && is_complete).then(|| Path::of(&keys[..keys.len() - emptied]).to_string())
+    }
+
+    /// If setting `path` has created a map whose only key looks like the index of a list: its path, and that key.
+    pub fn created_map_with_index(&self, path: &str) -> Option<(String, String)> {
+        /// Longer numbers are rather ports, years or status codes.
+        const MAX_DIGITS: usize = 2;
+        let [before, after] = [self.before.as_ref()?, &self.after].map(|state| state.readable_document("").raw());
+        let (keys, _) = Path::parse_for(path, &after.entries, Matching::Case).find(&after.entries, Matching::Case)?;
+        (1..keys.len()).find_map(|length| {
+            let (map, key) = (&keys[..length], &keys[length]);
+            let sizes = [&before, &after].map(|root| Some(value_at(&root.entries, map)?.entries()?.len()));
+            let is_index = key.len() <= MAX_DIGITS && index(key).is_some();
+            (is_index && sizes == [None, Some(1)]).then(|| (Path::of(map).to_string(), key.clone()))
+        })
     }
 
     /// False if the same bytes were stored before.

@@ -14,7 +14,7 @@ use super::merge::with_key_spelling_of;
 use super::reading::Reading;
 use super::shared_state::{ActiveConfig, READ, SharedState, WRITE};
 use super::source_state::SourceState;
-use super::{environment, flags, replaced_strings, similar_names};
+use super::{environment, flags, replaced_values, similar_names};
 use crate::base::error::{Error, ErrorKind, Result};
 use crate::base::escape::escape;
 use crate::base::time::Backoff;
@@ -253,7 +253,7 @@ impl<V: Clone + Send + Sync + 'static> Candidate<V> {
         tracing::warn!(error = %escape(&error), "the active configuration stays");
         let (settings, merged) = (self.shared.settings(), self.document.raw());
         if self.shared.layers().refusal_of(&merged).is_none() {
-            log_warnings(&settings.name, &replaced_strings::warnings(&merged, &settings.names));
+            log_warnings(&settings.name, &replaced_values::warnings(&merged, &settings.names));
         }
         let mut layers = self.shared.layers();
         // The sources may have been repaired while the program was deciding.
@@ -278,7 +278,7 @@ fn warn_of_mistakes<V: Clone>(shared: &SharedState<V>, accepted: &ActiveConfig<V
     let base = accepted.base.clone().unwrap_or_default();
     let stack = || shared.layers().stack(settings.defaults.raw(), &base, &settings.overrides.raw());
     warnings.extend(similar_names::warnings(&accepted.merged, stack));
-    warnings.extend(replaced_strings::warnings(&accepted.merged, &settings.names));
+    warnings.extend(replaced_values::warnings(&accepted.merged, &settings.names));
     if !settings.overrides.nested().is_empty() {
         let (fields, effect) = match settings.is_typed {
             true => {

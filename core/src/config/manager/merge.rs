@@ -47,8 +47,9 @@ pub(super) fn merge_into(lower: &mut RawMap, upper: RawMap) {
                 lower.is_overridden_by_null |= text.as_deref() != Some("");
             }
             (Some(lower), RawValue::Map(upper)) => {
-                let replaces_string = lower.as_str().is_some_and(|text| !text.is_empty());
-                *lower = RawValue::Map(RawMap { replaces_string, ..upper });
+                let length = lower.as_str().map(str::len).or_else(|| lower.items().map(<[_]>::len));
+                let replaces = length.filter(|length| *length > 0).map(|_| lower.kind());
+                *lower = RawValue::Map(RawMap { replaces, ..upper });
             }
             (_, value) => drop(lower.entries.insert(key, value)),
         }

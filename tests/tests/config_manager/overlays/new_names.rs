@@ -118,3 +118,16 @@ async fn a_declared_field_gets_a_map_in_place_of_a_string_without_a_warning() {
     assert_merged(BTreeMap::<String, Model>::new(), &[["v1.5: {device: auto}", upper, upper]]).await;
     assert_eq!(log.text(), "");
 }
+
+#[tokio::test]
+async fn a_map_of_indexes_in_place_of_a_list_with_items_gets_one_warning() {
+    let log = Log::capture("warn");
+    let base = Directory::with("{servers: [a, b], empty: [], named: [a]}");
+    let overlay = Directory::with("{servers: {1: c}, empty: {1: c}, named: {1: c, first: d}}");
+    let source = FileSource::new(overlay.path(), "app").expect("a source");
+    let manager = Manager::new("app", json!({})).path(base.path()).overlay(source);
+    for _ in 0..2 {
+        assert_eq!(manager.read().await.expect("read")["servers"], json!({"1": "c"}));
+    }
+    assert_eq!((log.lines(&["WARN"]).len(), log.lines(&["servers", "as a whole"]).len()), (1, 1), "{}", log.text());
+}

@@ -1,12 +1,15 @@
-//! Finds strings that a map of a higher layer has replaced. The map is probably a name with a dot that was set without
-//! quotes, such as `sqlalchemy.pool` beside `sqlalchemy`. No I/O.
+//! Finds strings and lists that a map of a higher layer has replaced, probably by mistake. No I/O.
+//!
+//! Such a map comes from a name with a dot that was set without quotes, such as `sqlalchemy.pool` beside `sqlalchemy`, or
+//! from the path of a list's item, such as `servers.1.port`.
 
 use super::merge::dotted_under;
 use super::similar_names::{MAX_WARNINGS, without_secrets};
 use crate::base::escape::shell_word;
 use crate::config::declared_names::Names;
-use crate::config::path::Path;
+use crate::config::path::{Path, index};
 use crate::config::raw_value::{RawMap, RawValue};
+use crate::config::value_kind::ValueKind;
 
 /// The warnings about `merged`.
 pub(super) fn warnings(merged: &RawMap, names: &Names) -> Vec<String> {
@@ -19,9 +22,13 @@ fn add_warnings<'a>(map: &'a RawMap, names: &Names, keys: &mut Vec<&'a str>, war
     for (key, value) in &map.entries {
         if let RawValue::Map(below) = value {
             keys.push(key);
-            if below.replaces_string && warnings.len() < MAX_WARNINGS && !is_declared(keys, below, names) {
-                let has_longer_names = dotted_under(&map.entries, key.clone()).next().is_some();
-                warnings.push(warning(keys, below, has_longer_names));
+            match below.replaces.filter(|_| warnings.len() < MAX_WARNINGS) {
+                Some(ValueKind::String) if !is_declared(keys, below, names) => {
+                    let has_longer_names = dotted_under(&map.entries, key.clone()).next().is_some();
+                    warnings.push(string_warning(keys, below, has_longer_names));
+                }
+                Some(ValueKind::List) if has_only_indexes(below) => warnings.push(list_warning(keys)),
+                _ => {}
             }
             add_warnings(below, names, keys, warnings);
             keys.pop();
@@ -37,7 +44,19 @@ fn is_declared(keys: &[&str], map: &RawMap, names: &Names) -> bool {
         || map.entries.keys().any(|name| names.is_field(&keys, name))
 }
 
-fn warning(keys: &[&str], map: &RawMap, has_longer_names: bool) -> String {
+fn has_only_indexes(map: &RawMap) -> bool {
+    !map.entries.is_empty() && map.entries.keys().all(|key| index(key).is_some())
+}
+
+fn list_warning(keys: &[&str]) -> String {
+    format!(
+        "a map of a higher layer, with numbers as its keys, replaces the whole list at {:?}; to change an item, unset \
+         that map, and set the list as a whole",
+        without_secrets(keys)
+    )
+}
+
+fn string_warning(keys: &[&str], map: &RawMap, has_longer_names: bool) -> String {
     let value_keys = [keys, &map.keys_of_first_value()].concat();
     let value = Path::of(value_keys.iter().copied());
     let replaced = format!("a map of a higher layer replaces the string at {:?}", without_secrets(keys));
