@@ -184,7 +184,7 @@ class FileSource(DocumentSource):
     to decrypt values, the manager's writes fail with ReadOnlyError, so that the decrypted values never reach the file.
 
     Args:
-        path: the directory; by default the current one.
+        path: the directory; by default the current one. A ``~`` is not expanded: use ``Path.expanduser``.
         name: the name of the file without ``.yaml``.
 
     Raises:

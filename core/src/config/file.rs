@@ -115,8 +115,8 @@ impl FileSource {
     /// Creates a source for the file `{path}/{name}.yaml`. An empty path means the current directory, an empty name
     /// `config`. Reads nothing yet. The file stays the same if the current directory changes later.
     ///
-    /// `path` is always a directory. If it ends like a file, as `app.yaml` does, and no such directory exists, a warning
-    /// is logged.
+    /// `path` is always a directory. A `~` is not expanded. If it begins with one, or ends like a file, as `app.yaml`
+    /// does, and no such directory exists, a warning is logged.
     ///
     /// # Errors
     /// InvalidArgument if the name contains `/` or NUL.

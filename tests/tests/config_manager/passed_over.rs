@@ -76,3 +76,12 @@ async fn the_error_for_a_file_as_the_path_says_what_to_give_instead() {
     let error = FileSource::new(file.path(), "").expect("a source").load().await.expect_err("not a directory");
     assert!(error.to_string().contains("give the file's directory as the path"), "{error}");
 }
+
+#[test]
+fn a_path_that_begins_with_a_tilde_is_named_and_not_expanded() {
+    for (path, warnings) in [("~/.config", 1), ("~", 1), ("~ann/etc", 1), ("./~", 0), ("backup~", 0)] {
+        let log = Log::capture("warn");
+        assert_eq!(FileSource::new(path, "app").expect("a source").name(), format!("{path}/app.yaml"));
+        assert_eq!(log.lines(&["WARN", "`~` is not expanded"]).len(), warnings, "{path}");
+    }
+}

@@ -10,8 +10,15 @@ fn has_file_extension(path: &Path) -> bool {
     path.extension().is_some_and(|extension| EXTENSIONS.iter().any(|known| extension == *known))
 }
 
-/// Says what to write instead, if the path of a source looks like the name of a file and is no directory.
+/// Says what to write instead, if the path of a source is no directory, and begins with `~` or looks like a file.
 pub(super) fn advice_for_directory(path: &Path) -> Option<String> {
+    if path.to_string_lossy().starts_with('~') && !path.is_dir() {
+        return Some(format!(
+            "the path {} is taken as a directory below the current one, because `~` is not expanded: give the full \
+             path of the home directory",
+            path.display()
+        ));
+    }
     let name = path.file_stem().filter(|_| has_file_extension(path) && !path.is_dir())?.to_string_lossy();
     let parent = path.parent().filter(|parent| !parent.as_os_str().is_empty()).unwrap_or(Path::new("."));
     Some(format!(
