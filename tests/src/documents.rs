@@ -2,7 +2,8 @@
 //!
 //! A code block with only its language (three backticks and `python`) is a whole program and is run. A block with
 //! `no_run` after the language is only compiled, for example because it never exits. In C and C++, a block without
-//! `main` is only compiled. Rust blocks are doctests; `core/src/lib.rs` lists their documents.
+//! `main` is only compiled, and so is one without `#include`, which continues the blocks before it.
+//! Rust blocks are doctests; `core/src/lib.rs` lists their documents.
 
 use std::fs;
 use std::path::PathBuf;
@@ -63,7 +64,8 @@ pub fn blocks_of(document: &str, language: &str) -> Vec<Block> {
         let mut words = info.split([' ', ',']);
         if words.next() == Some(language) {
             let is_c_or_cpp = matches!(language, "c" | "cpp");
-            let runs = words.next() != Some("no_run") && (!is_c_or_cpp || code.contains("int main("));
+            let runs = words.next() != Some("no_run")
+                && (!is_c_or_cpp || (code.contains("int main(") && code.contains("#include")));
             blocks.push(Block { path_and_line: place, code, runs });
         }
     }

@@ -1,35 +1,29 @@
-//! The watches in docs/c-and-cpp.md print each change, end at Enter, and print why they cannot start.
+//! The watches in docs/c-and-cpp.md, with the page's `main` and command, print each change, end at Enter, and print why
+//! they cannot start.
 
-use std::fs;
 use std::path::Path;
 use std::process::Stdio;
+use std::{env, fs};
 
-use gocore_etcd_core::{Descriptor, Document};
+use gocore_etcd_core::Descriptor;
+use gocore_etcd_release::dev_build::DevBuild;
 use gocore_etcd_tests::fixtures::{WAIT_TIMEOUT, client_of};
 use gocore_etcd_tests::{Server, documents};
-use tokio::io::{AsyncBufReadExt, BufReader, Lines};
+use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader, Lines};
 use tokio::process::{Child, ChildStdout, Command};
 use tokio::time::timeout;
 
 use crate::fixtures::{compile, write_source};
 
-/// Calls the example, and then again without a client.
-const MAIN: &str = "
-int main(int argc, char **argv)
-{
-    gocore_etcd_client_config config = GOCORE_ETCD_CLIENT_CONFIG_INIT;
-    gocore_etcd_client *client;
-
-    config.endpoints = (const char *const *)(argv + 1), config.endpoints_len = (size_t)(argc - 1);
-    if (gocore_etcd_client_connect(&config, &client, NULL) != GOCORE_ETCD_STATUS_OK)
-        return 1;
-    setvbuf(stdout, NULL, _IOLBF, 0);
-    EXAMPLE(client, stdout);
-    EXAMPLE(NULL, stdout);
-    gocore_etcd_client_free(client);
-    return 0;
+/// The text of the page's blocks in this language that have one of these words.
+fn blocks_with(language: &str, words: &[&str]) -> String {
+    let blocks = documents::blocks_of("docs/c-and-cpp.md", language).into_iter().map(|block| block.code);
+    blocks.filter(|code| words.iter().any(|word| code.contains(word))).collect()
 }
-";
+
+fn program() -> String {
+    blocks_with("c", &["print_flags", "print_instances", "print_settings"])
+}
 
 struct Example {
     child: Child,
@@ -37,12 +31,11 @@ struct Example {
 }
 
 impl Example {
-    fn start(function: &str, server: &Server, dir: &Path) -> Self {
-        let blocks = documents::blocks_of("docs/c-and-cpp.md", "c");
-        let block = blocks.into_iter().find(|block| block.code.contains(function)).expect("the page has it");
-        let source = write_source(&format!("{function}.c"), &(block.code + &MAIN.replace("EXAMPLE", function)));
+    /// Only the address of etcd is replaced.
+    fn start(file: &str, code: &str, server: &Server, dir: &Path) -> Self {
+        let source = write_source(file, &code.replace("127.0.0.1:2379", &server.endpoint()));
         let mut command = Command::new(compile(source.to_str().expect("text")));
-        command.arg(server.endpoint()).current_dir(dir).kill_on_drop(true);
+        command.current_dir(dir).kill_on_drop(true);
         command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped());
         let mut child = command.spawn().expect("it starts");
         Self { lines: BufReader::new(child.stdout.take().expect("a pipe")).lines(), child }
@@ -53,12 +46,24 @@ impl Example {
         assert_eq!(line.as_deref(), Some(expected));
     }
 
-    async fn assert_ends(self) {
-        // This closes its input.
+    async fn press_enter(&mut self) {
+        self.child.stdin.as_mut().expect("a pipe").write_all(b"\n").await.expect("written");
+    }
+
+    /// Closes its input, and returns what it has printed to stderr.
+    async fn assert_ends(self) -> String {
         let output = timeout(WAIT_TIMEOUT, self.child.wait_with_output()).await.expect("it ends").expect("a status");
         assert!(output.status.success(), "{output:?}");
-        assert!(String::from_utf8_lossy(&output.stderr).contains("invalid argument"), "{output:?}");
+        String::from_utf8_lossy(&output.stderr).into_owned()
     }
+}
+
+async fn run_in_shell(command: &str, server: &Server) {
+    let bin = DevBuild::get().expect("it builds").cli.parent().expect("a directory");
+    let mut shell = Command::new("sh");
+    shell.args(["-ec", command]).env("PATH", format!("{}:{}", bin.display(), env::var("PATH").expect("set")));
+    let output = shell.env("ETCDCTL_ENDPOINTS", server.endpoint()).output().await.expect("a shell");
+    assert!(output.status.success(), "{output:?}");
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -66,26 +71,27 @@ async fn the_documented_watches_print_each_change_and_their_errors() {
     let (server, dir) = (Server::plain().await, tempfile::tempdir().expect("a directory"));
     let client = client_of(&server).await;
 
-    let mut flags = Example::start("print_flags", &server, dir.path());
-    flags.assert_prints("all flags:").await;
+    let mut example = Example::start("watches.c", &program(), &server, dir.path());
+    example.assert_prints("all flags:").await;
     client.kv().put("/flags/dark", "on").await.expect("put");
-    flags.assert_prints("/flags/dark is set").await;
+    example.assert_prints("/flags/dark is set").await;
     client.kv().delete("/flags/dark").await.expect("delete");
-    flags.assert_prints("/flags/dark is deleted").await;
-    flags.assert_ends().await;
+    example.assert_prints("/flags/dark is deleted").await;
 
     let instance = client.register(Descriptor::new("billing", "1", "a:80"), 20 * WAIT_TIMEOUT).await.expect("register");
-    let mut instances = Example::start("print_instances", &server, dir.path());
-    instances.assert_prints("a:80 is available").await;
+    example.press_enter().await;
+    example.assert_prints("a:80 is available").await;
     instance.deregister().await.expect("deregister");
-    instances.assert_prints("a:80 is gone").await;
-    instances.assert_ends().await;
+    example.assert_prints("a:80 is gone").await;
 
     fs::write(dir.path().join("billing.yaml"), "port: 1").expect("written");
-    let mut settings = Example::start("print_settings", &server, dir.path());
-    settings.assert_prints(r#"{"port":8080} is now {"port":1}"#).await;
-    let document = Document::from_json(r#"{"port": 2}"#).expect("JSON");
-    client.config_source("billing").expect("a source").save(&document).await.expect("save");
-    settings.assert_prints(r#"{"port":1} is now {"port":2}"#).await;
-    settings.assert_ends().await;
+    example.press_enter().await;
+    example.assert_prints(r#"{"port":8080} is now {"port":1}"#).await;
+    run_in_shell(&blocks_with("sh", &["gocore-etcd config set"]), &server).await;
+    example.assert_prints(r#"{"port":1} is now {"port":9090}"#).await;
+    example.assert_ends().await;
+
+    let without_client = program().replace("(client, stdout)", "(NULL, stdout)");
+    let errors = Example::start("failing_watches.c", &without_client, &server, dir.path()).assert_ends().await;
+    assert_eq!(errors.matches("invalid argument").count(), 3, "{errors}");
 }

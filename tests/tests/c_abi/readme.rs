@@ -53,8 +53,10 @@ async fn the_documents_programs_compile_without_a_warning_and_do_what_they_say()
             let (document, line) = snippet.path_and_line.rsplit_once(':').expect("with a line");
             all += &format!("#line {line} \"{document}\"\n{}", snippet.code);
         }
-        let source =
-            write_source(&format!("parts.{language}"), &(all + "#line 1 \"end\"\nint main(void) { return 0; }\n"));
+        if !all.contains("int main(") {
+            all += "#line 1 \"end\"\nint main(void) { return 0; }\n";
+        }
+        let source = write_source(&format!("parts.{language}"), &all);
         compile_with(source.to_str().expect("text"), &[]);
     }
 }
