@@ -61,7 +61,9 @@ class Manager(ManagerBase[T]):
 
     A class gets only the values that these layers have set, and supplies, derives and converts the rest. Variables and
     flags reach it as strings. A section or a dict keeps the other values of its default if a layer sets a part of it.
-    A factory whose result differs each time, such as that of a random key, is called once for each manager.
+    Your class, its factories and its validators may run several times, also with trial values, so keep side effects
+    out of them. If a factory's result differs each time, as a random key does, a manager keeps that of its first
+    settings.
 
     Creating a manager reads none of its sources, and sends nothing.
 
@@ -142,7 +144,7 @@ class Manager(ManagerBase[T]):
     - In a forked child, :meth:`get` returns the settings of the parent. To follow changes there, make a new client and
       a new manager.
 
-    **pydantic.** The model converts and validates; pydantic is not installed with this package.
+    **pydantic.** The model converts and validates. That needs pydantic 2, which is not installed with this package.
 
     - A field with ``exclude=True`` is never stored. It has the value from a source, or else that of the defaults or of
       the last write. An item of a list keeps it as long as its strings stay the same and tell it from the other items.

@@ -3,10 +3,12 @@
 //!
 //! # Layout
 //! A file uses only files that are listed above it.
+//! - `fields`: what variables and flags can set; `type_names`: which names are fields of a program's type
 //! - `merge`: merges documents; `environment`: reads values from environment variables; `kinds`: compares the types of
 //!   values with their defaults; `flags`: reads values from command-line flags
 //! - `source_state`, `problems`, `layers`: the last known document of each source, and the configuration merged from
 //!   them
+//! - `similar_names`, `replaced_values`: find probable mistakes in the layers, for warnings
 //! - `setup`: the settings
 //! - `upper_values`: keeps secrets and former values of the layers above the base source out of a write
 //! - `shared_state`: all that the following files share
@@ -388,7 +390,7 @@ impl<T: DeserializeOwned + Send + Sync + 'static> Manager<T> {
     /// # Errors
     /// Those of [`read`](Self::read); Unsupported when no source can be watched. If the base cannot be reached, which
     /// is a [retryable](Error::is_retryable) error, the watch has started, and the stored configuration applies as soon
-    /// as it can be read. After any other error nothing is watched.
+    /// as it can be read. After another error, a previous watch continues.
     ///
     /// # Cancel safety
     /// Safe.

@@ -29,6 +29,9 @@ pub(super) type Approval = Box<dyn FnOnce() + Send>;
 /// - ReadOnly: the source does not accept writes.
 /// - Unsupported: the source does not implement the operation.
 ///
+/// If your source wraps an [`EtcdSource`](super::EtcdSource), its manager has no reports, no last accepted settings, and
+/// no edits in one step.
+///
 /// # Examples
 /// ```
 /// use futures_util::future::{BoxFuture, FutureExt};

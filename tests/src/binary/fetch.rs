@@ -48,7 +48,7 @@ impl GoMod {
 pub(super) fn build_with_go(machine: &Machine, go_mod: GoMod) -> Result<PathBuf, String> {
     store::get_or_create(&machine.binaries_dir, &format!("etcd-{}", go_mod.version()), |binary| {
         let go = machine.in_path("go").ok_or("there is no `go` on PATH")?;
-        eprintln!("gocore_etcd: building etcd {} with Go, once (about a minute) ...", go_mod.version());
+        eprintln!("gocore_etcd: building etcd {} with Go, once (two minutes or more) ...", go_mod.version());
         let mut build = Command::new(go);
         build.current_dir(super::workspace().join("tools/etcd"));
         // Without cgo no C compiler is needed. Without symbols linking is faster and the file is a third smaller.

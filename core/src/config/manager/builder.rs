@@ -110,6 +110,8 @@ impl<T: DeserializeOwned + Send + Sync + 'static> Manager<T, Unread> {
     }
 }
 
+/// The options. Set them before you use the manager: each stops its watch, and the handlers of earlier calls of
+/// [`on_change`](Manager::on_change) and [`on_error`](Manager::on_error) no longer run.
 impl<T: DeserializeOwned + Send + Sync + 'static, State> Manager<T, State> {
     fn with(setup: Setup, defaults: Option<Defaults<T>>) -> Self {
         Self { setup, defaults, validator: None, engine: OnceLock::new(), previous_engine: None, state: PhantomData }
