@@ -23,7 +23,11 @@ where
     F: Future<Output = Result<T>> + Send + 'static,
 {
     let request = |client: CoreClient| {
-        Box::pin(request(call.timeout.for_request().into_iter().fold(client.cluster(), Cluster::with_timeout)))
+        let mut cluster = client.cluster();
+        if let Some(timeout) = call.timeout.for_request() {
+            cluster = cluster.with_timeout(timeout);
+        }
+        Box::pin(request(cluster))
     };
     catch_errors(py, call.op, || {
         client.prepare(Call { timeout: Timeout::Never, ..call }, request, |py, answer| answer.into_py_any(py))

@@ -75,7 +75,9 @@ async fn start_with_retries(job: Job) -> io::Result<()> {
         let shared = job.clone();
         let started = start_thread("gocore-etcd-io", move || {
             let job = locked(&shared).take();
-            job.into_iter().for_each(|job| job());
+            if let Some(job) = job {
+                job();
+            }
         });
         if started.is_ok() || deadline.has_passed() {
             return started;

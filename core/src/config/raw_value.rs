@@ -137,7 +137,9 @@ impl RawValue {
             (Self::List(items), Self::List(before)) => {
                 let [new, old] = [&*items, before].map(|list| list.iter().map(Self::value).collect::<Vec<_>>());
                 for (item, origin) in items.iter_mut().zip(guess_origins(&new, &old, true)) {
-                    origin.inspect(|from| item.keep_source_text_of(&before[*from]));
+                    if let Some(from) = origin {
+                        item.keep_source_text_of(&before[from]);
+                    }
                 }
             }
             _ => {}
@@ -250,7 +252,9 @@ impl RawMap {
     /// See [`RawValue::keep_source_text_of`].
     pub(crate) fn keep_source_text_of(&mut self, before: &Self) {
         for (key, value) in &mut self.entries {
-            before.entries.get(key).inspect(|before| value.keep_source_text_of(before));
+            if let Some(before) = before.entries.get(key) {
+                value.keep_source_text_of(before);
+            }
         }
     }
 
@@ -338,7 +342,9 @@ impl RawMap {
         match (self.entries.get_mut(key), value) {
             (before, Some(value)) if rest.is_empty() => {
                 let mut value = RawValue::from(value);
-                before.inspect(|before| value.keep_source_text_of(before));
+                if let Some(before) = before {
+                    value.keep_source_text_of(before);
+                }
                 self.entries.insert(key.clone(), value);
             }
             (_, None) if rest.is_empty() => drop(self.entries.remove(key)),

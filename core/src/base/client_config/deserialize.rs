@@ -98,9 +98,19 @@ impl<'de> Deserialize<'de> for ClientConfig {
 impl<'de> Deserialize<'de> for TlsConfig {
     fn deserialize<D: Deserializer<'de>>(from: D) -> Result<Self, D::Error> {
         let TlsOptions { ca, cert, key, server_name } = TlsOptions::deserialize(from)?;
-        let tls = ca.into_iter().fold(Self::new(), Self::ca);
-        let tls = cert.into_iter().fold(tls, Self::cert);
-        let tls = key.into_iter().fold(tls, Self::key);
-        Ok(server_name.into_iter().fold(tls, Self::server_name))
+        let mut tls = Self::new();
+        if let Some(ca) = ca {
+            tls = tls.ca(ca);
+        }
+        if let Some(cert) = cert {
+            tls = tls.cert(cert);
+        }
+        if let Some(key) = key {
+            tls = tls.key(key);
+        }
+        if let Some(server_name) = server_name {
+            tls = tls.server_name(server_name);
+        }
+        Ok(tls)
     }
 }

@@ -24,7 +24,9 @@ impl FileState {
         check_depth(SAVE, document.nested()).map_err(|error| error.with_key(&self.display_path))?;
         self.update(|stored| {
             let mut wanted = (*document.raw()).clone();
-            stored.ok().flatten().inspect(|stored| wanted.keep_source_text_of(stored));
+            if let Ok(Some(stored)) = stored {
+                wanted.keep_source_text_of(stored);
+            }
             Ok(wanted)
         })
     }

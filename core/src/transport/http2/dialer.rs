@@ -94,7 +94,9 @@ async fn run(
     let weak_requests = Arc::downgrade(&requests);
     let close_when_idle = async {
         liveness.wait_until_idle(target.slowness()).await;
-        weak_requests.upgrade().inspect(|requests| requests.store(None));
+        if let Some(requests) = weak_requests.upgrade() {
+            requests.store(None);
+        }
         std::future::pending().await
     };
     dialled_tx.send_replace(Some(Ok(Http2 { requests, liveness: Arc::clone(&liveness) })));

@@ -129,7 +129,9 @@ impl Incoming {
             if let Some(data) = ready!(self.stream.poll_data(cx)) {
                 let data = data?;
                 self.stream.flow_control().release_capacity(data.len())?;
-                self.in_flight.as_ref().inspect(|request| request.count_received(data.len()));
+                if let Some(request) = &self.in_flight {
+                    request.count_received(data.len());
+                }
                 return Poll::Ready(Some(Ok(Frame::data(data))));
             }
             self.data_ended = true;

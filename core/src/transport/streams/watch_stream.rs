@@ -196,9 +196,13 @@ impl StreamPlacement {
         let (since, router) = (SuspendAwareInstant::now(), &self.transport.0.router);
         let mut signal = HealthSignal::Failed;
         loop {
-            self.attempt.target().inspect(|target| target.endpoint.report(signal));
+            if let Some(target) = self.attempt.target() {
+                target.endpoint.report(signal);
+            }
             // The stream's endpoint is suspect now, so this is another one if there is any.
-            router.picker.pick_for_probe().inspect(|endpoint| endpoint.report(HealthSignal::ProbeRequested));
+            if let Some(endpoint) = router.picker.pick_for_probe() {
+                endpoint.report(HealthSignal::ProbeRequested);
+            }
             let overtaken = router.shared.wait_for_health(|health| health.overtaken_at(since));
             if tokio::time::timeout(SILENCE_TIMEOUT + self.transport.slowness(), overtaken).await.is_ok() {
                 return;

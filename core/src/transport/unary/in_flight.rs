@@ -99,7 +99,9 @@ impl<'a, F> InFlightAttempts<'a, F> {
 
     /// Requests a check of the newest attempt's endpoint.
     pub(in crate::transport) fn request_check(&self, reason: CheckReason) {
-        self.attempts.last().and_then(|last| last.attempt.target()).inspect(|it| it.endpoint.request_check(reason));
+        if let Some(target) = self.attempts.last().and_then(|last| last.attempt.target()) {
+            target.endpoint.request_check(reason);
+        }
     }
 
     /// Drops all attempts of a read but the oldest. Returns how many were dropped.

@@ -17,7 +17,9 @@ impl Transport {
             let endpoint = self.0.router.picker.pick_for_probe().filter(|it| it.state() == HealthState::Healthy);
             let last_activity = endpoint.as_ref().and_then(|endpoint| self.last_activity(endpoint));
             since = last_activity.filter(|at| *at > since).unwrap_or_else(|| {
-                endpoint.inspect(|endpoint| endpoint.request_check(CheckReason::Idle));
+                if let Some(endpoint) = endpoint {
+                    endpoint.request_check(CheckReason::Idle);
+                }
                 SuspendAwareInstant::now()
             });
         }

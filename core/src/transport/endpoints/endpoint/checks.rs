@@ -139,7 +139,9 @@ impl Endpoint {
     async fn check_idle(&self, own: &Connection, deadline: Deadline) -> Option<()> {
         let shared = self.connection_to_share();
         let took = deadline.run_within(self.round_trip(shared.as_ref().unwrap_or(own))).await.ok()??;
-        shared.inspect(|shared| self.start_sharing(own, shared));
+        if let Some(shared) = &shared {
+            self.start_sharing(own, shared);
+        }
         // An idle client sends no probes that would measure the round trip.
         self.update_health("", |health| {
             if health.state(self.id) == HealthState::Healthy && health.next_probe_at(self.id).is_none() {
