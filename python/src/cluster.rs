@@ -35,7 +35,40 @@ where
 }
 
 /// The fields of `gocore_etcd.Member`.
-fn member_fields(member: Member) -> (u64, String, Vec<String>, Vec<String>, bool) {
+type MemberFields = (u64, String, Vec<String>, Vec<String>, bool);
+
+/// The other fields of `gocore_etcd.MemberStatus`. Python gets them as a dict.
+#[derive(IntoPyObject)]
+struct StatusFields {
+    error: Option<String>,
+    version: String,
+    is_leader: bool,
+    leader: u64,
+    revision: i64,
+    db_size: i64,
+    db_size_in_use: i64,
+    alarms: Vec<String>,
+    raft_index: u64,
+    raft_term: u64,
+}
+
+fn status_fields(status: MemberStatus) -> (MemberFields, StatusFields) {
+    let fields = StatusFields {
+        error: status.error,
+        version: status.version,
+        is_leader: status.is_leader,
+        leader: status.leader,
+        revision: status.revision,
+        db_size: status.db_size,
+        db_size_in_use: status.db_size_in_use,
+        alarms: status.alarms,
+        raft_index: status.raft_index,
+        raft_term: status.raft_term,
+    };
+    (member_fields(status.member), fields)
+}
+
+fn member_fields(member: Member) -> MemberFields {
     (member.id, member.name, member.client_urls, member.peer_urls, member.is_learner)
 }
 
@@ -58,24 +91,8 @@ pub(crate) fn cluster_add_members(py: Python<'_>, client: &Client) -> PyResult<O
 /// Starts asking the members for their status; the result has the fields of `gocore_etcd.MemberStatus` for each.
 #[pyfunction]
 pub(crate) fn cluster_status(py: Python<'_>, client: &Client, timeout_ns: Option<i64>) -> PyResult<Operation> {
-    let fields = |it: MemberStatus| {
-        let member = member_fields(it.member);
-        (
-            member,
-            it.error,
-            it.version,
-            it.is_leader,
-            it.leader,
-            it.revision,
-            it.db_size,
-            it.db_size_in_use,
-            it.alarms,
-            it.raft_index,
-            it.raft_term,
-        )
-    };
     prepare(py, client, Call::read("cluster.status", timeout_ns), |cluster| async move {
-        Ok(cluster.status().await?.into_iter().map(fields).collect::<Vec<_>>())
+        Ok(cluster.status().await?.into_iter().map(status_fields).collect::<Vec<_>>())
     })
 }
 

@@ -67,5 +67,5 @@ def _read_members(answer: list[Any]) -> list[Member]:
 
 def _read_status(answer: list[Any]) -> list[MemberStatus]:
     return [
-        lazy_imports.cluster.MemberStatus(lazy_imports.cluster.Member(*member), *fields) for member, *fields in answer
+        lazy_imports.cluster.MemberStatus(lazy_imports.cluster.Member(*member), **fields) for member, fields in answer
     ]
