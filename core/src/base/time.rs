@@ -203,6 +203,9 @@ pub(crate) fn wall_clock_since(then: SystemTime) -> Duration {
     wall_clock().duration_since(then).unwrap_or_default()
 }
 
+/// The last second of the year 9999. The date types of other programming languages end there.
+pub(crate) const MAX_UNIX_SECONDS: u64 = 253_402_300_799;
+
 /// Seconds since 1970, only for display in a record. No decision depends on it.
 pub(crate) fn unix_seconds() -> u64 {
     wall_clock_since(SystemTime::UNIX_EPOCH).as_secs()

@@ -5,10 +5,14 @@ use std::time::Duration;
 
 use super::op::Timeout;
 use crate::base::error::Result;
+use crate::base::time::MAX_UNIX_SECONDS;
 use crate::client::Client;
 use crate::coordination::lock_queue::Contender;
 use crate::lock::job::{Job, OnceOptions, Run};
 use crate::lock::{Lock, LockOptions};
+
+/// The last second of the year 9999, in milliseconds since 1970.
+pub const MAX_DUE_MS: i64 = MAX_UNIX_SECONDS as i64 * 1000;
 
 /// [`Client::lock_with`]. Arguments are checked now; the future does the rest.
 ///

@@ -40,7 +40,7 @@ pub(crate) use self::fence::Fence;
 use self::fence::Fences;
 pub(crate) use self::names::KeyReservation;
 use self::names::KeyReservations;
-pub(crate) use self::process::{MAX_UNIX_SECONDS, Process};
+pub(crate) use self::process::Process;
 #[cfg_attr(not(feature = "bridge"), allow(unreachable_pub, reason = "only the bridge exports it"))]
 pub use self::running_work::WorkGuard;
 pub(crate) use self::running_work::{OwnerId, Runner, RunningWork};

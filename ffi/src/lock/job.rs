@@ -15,7 +15,7 @@ use std::sync::Arc;
 use std::time::{Duration, SystemTime};
 
 use gocore_etcd_core::bridge::{
-    CancelToken, ForkGuarded, Timeout, checked_once, end_run, invalid, lock_of_run, unix_millis,
+    CancelToken, ForkGuarded, MAX_DUE_MS, Timeout, checked_once, end_run, invalid, lock_of_run, unix_millis,
 };
 use gocore_etcd_core::{ErrorKind, OnceOptions, Result, Run};
 
@@ -33,9 +33,6 @@ use crate::common::lock_like::gocore_etcd_lock;
 use crate::common::out::{self, Out};
 use crate::common::releasable::{self, HandleState};
 use crate::common::subscription::{gocore_etcd_done_callback, gocore_etcd_user_free};
-
-/// The last second of the year 9999, in milliseconds since 1970.
-const MAX_DUE_MS: i64 = 253_402_300_799_000;
 
 /// When a job is due, and how it runs. Set either `every_ms` or `due_ms`.
 #[derive(Clone, Copy)]

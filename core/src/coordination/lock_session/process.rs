@@ -7,10 +7,7 @@ use std::time::{Duration, SystemTime};
 use serde::{Deserialize, Serialize};
 
 use crate::base::host;
-use crate::base::time::unix_seconds;
-
-/// The last second of the year 9999. The date types of other programming languages end there.
-pub(crate) const MAX_UNIX_SECONDS: u64 = 253_402_300_799;
+use crate::base::time::{MAX_UNIX_SECONDS, unix_seconds};
 
 /// Set for a program that an interpreter runs.
 static PROGRAM_NAME: OnceLock<String> = OnceLock::new();

@@ -4,7 +4,8 @@ use std::time::{Duration, SystemTime};
 
 use serde::{Deserialize, Serialize};
 
-use crate::coordination::lock_session::{MAX_UNIX_SECONDS, Process};
+use crate::base::time::MAX_UNIX_SECONDS;
+use crate::coordination::lock_session::Process;
 
 /// How far a record may be ahead of this host, in milliseconds, before it counts as the result of a wrong clock.
 const MAX_CLOCK_SKEW: u64 = 5 * 60 * 1000;

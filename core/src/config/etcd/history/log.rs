@@ -12,6 +12,7 @@ use super::copy;
 use super::keys::HistoryKeys;
 use crate::base::error::{Error, Result};
 use crate::base::keyspace::prefix_end;
+use crate::base::time::MAX_UNIX_SECONDS;
 use crate::config::etcd::leaves::{Leaves, StoredState};
 use crate::protocol::kv_client::{Cmp, Compare, KeyValue, Op, Range};
 
@@ -21,8 +22,6 @@ const DEFAULT_MAX_BYTES: u64 = 8 << 20;
 const MIN_VERSIONS: usize = 2;
 /// The upper limit, chosen so that one request can read all entries.
 const MAX_VERSIONS: usize = 1000;
-/// The last second of the year 9999, which all languages can represent.
-const MAX_TIME: u64 = 253_402_300_799;
 
 /// The limits of a history. When a save exceeds one, it prunes the oldest versions. The newest two always stay.
 ///
@@ -144,7 +143,8 @@ impl Log {
     /// Ignores keys that are not those of entries.
     pub(super) fn read(keys: &HistoryKeys, revision: i64, kvs: &[KeyValue]) -> Self {
         let entry = |kv: &KeyValue| {
-            let record = serde_json::from_slice::<Record>(&kv.value).ok().filter(|record| record.time <= MAX_TIME);
+            let record =
+                serde_json::from_slice::<Record>(&kv.value).ok().filter(|record| record.time <= MAX_UNIX_SECONDS);
             Some(Entry { version: keys.version_of(&kv.key)?, revision: kv.mod_revision, record: record.map(Arc::new) })
         };
         Self { revision, entries: kvs.iter().filter_map(entry).collect() }
