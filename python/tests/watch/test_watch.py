@@ -76,6 +76,8 @@ def test_values_are_not_tracked_by_the_garbage_collector(client):
         found += next(seen).changes
     assert [type(each) for each in found] == [KeyValue, KeyValue, KeyValue, Put, Delete]
     assert not any(gc.is_tracked(each) for each in found)
+    # Untracking an object is only allowed if its class has the flag Py_TPFLAGS_HAVE_GC, which pyo3 decides.
+    assert all(type(each).__flags__ & (1 << 14) for each in found)
 
 
 @each_api
