@@ -1,5 +1,7 @@
 //! Parses the C header: each function with its parameters and its documentation.
 
+use std::collections::HashMap;
+
 use crate::header::declarations;
 
 /// A parameter or a field.
@@ -58,13 +60,35 @@ impl Function {
     }
 }
 
+/// The return type and the parameters of a callback type.
+type Callback = (String, Vec<TypedName>);
+
 pub(crate) struct Header {
     text: String,
+    /// Parsed once, because searching the text for each generated call takes many seconds.
+    structs: HashMap<String, Vec<TypedName>>,
+    callbacks: HashMap<String, Callback>,
+    macros: Vec<String>,
     pub(crate) functions: Vec<Function>,
 }
 
 fn parse_items(text: &str, separator: char) -> Vec<TypedName> {
     text.split(separator).filter_map(TypedName::parse).collect()
+}
+
+/// The name and the fields, if the text after a `typedef` defines a plain struct.
+fn parse_struct(definition: &str) -> Option<(String, Vec<TypedName>)> {
+    let (name, rest) = definition.strip_prefix("struct ")?.split_once(' ')?;
+    let body = rest.strip_prefix('{')?.split_once("\n}").expect("its end").0;
+    let code: String = body.split("/*").map(|part| part.split_once("*/").map_or(part, |(_, code)| code)).collect();
+    Some((name.to_owned(), parse_items(&code, ';').into_iter().filter(|item| !item.name.is_empty()).collect()))
+}
+
+/// The same for a callback type.
+fn parse_callback(definition: &str) -> Option<(String, Callback)> {
+    let (returns, rest) = definition.split_once(';')?.0.split_once(" (*")?;
+    let (name, parameters) = rest.split_once(")(")?;
+    Some((name.to_owned(), (returns.to_owned(), parse_items(parameters.strip_suffix(')')?, ','))))
 }
 
 impl Header {
@@ -82,22 +106,20 @@ impl Header {
             Function { name: name.to_owned(), returns, parameters, doc }
         });
         let functions = functions.collect();
-        Self { text, functions }
+        let structs = text.split("typedef ").filter_map(parse_struct).collect();
+        let callbacks = text.split("typedef ").filter_map(parse_callback).collect();
+        let macros = text.lines().filter_map(|line| line.strip_prefix("#define ")?.split(' ').next());
+        let macros = macros.map(str::to_owned).collect();
+        Self { text, structs, callbacks, macros, functions }
     }
 
     /// The fields of a plain struct. Empty for a handle.
     pub(crate) fn fields(&self, name: &str) -> Vec<TypedName> {
-        let Some((_, body)) = self.text.split_once(&format!("typedef struct {name} {{")) else { return Vec::new() };
-        let body = body.split_once("\n}").expect("its end").0;
-        let code: String = body.split("/*").map(|part| part.split_once("*/").map_or(part, |(_, code)| code)).collect();
-        parse_items(&code, ';').into_iter().filter(|item| !item.name.is_empty()).collect()
+        self.structs.get(name).cloned().unwrap_or_default()
     }
 
-    /// The return type and the parameters of a callback type.
-    pub(crate) fn callback(&self, name: &str) -> Option<(String, Vec<TypedName>)> {
-        let (before, rest) = self.text.split_once(&format!(" (*{name})("))?;
-        let (_, returns) = before.rsplit_once("typedef ")?;
-        Some((returns.to_owned(), parse_items(rest.split_once(");")?.0, ',')))
+    pub(crate) fn callback(&self, name: &str) -> Option<Callback> {
+        self.callbacks.get(name).cloned()
     }
 
     pub(crate) fn has_function(&self, function: &str) -> bool {
@@ -109,7 +131,7 @@ impl Header {
     }
 
     pub(crate) fn has_init(&self, name: &str) -> bool {
-        self.text.contains(&format!("#define {}_INIT", name.to_uppercase()))
+        self.macros.contains(&format!("{}_INIT", name.to_uppercase()))
     }
 
     /// Whether the documentation says that this parameter may be NULL.
