@@ -14,11 +14,15 @@ use gocore_etcd_release::library::Library;
 use gocore_etcd_release::platform::host;
 use gocore_etcd_tests::c::compile_if_changed;
 use gocore_etcd_tests::needs::Need;
+use gocore_etcd_tests::skip::skips_long_test_outside_ci;
 use gocore_etcd_tests::{Server, needs, skip_or_fail_in_ci};
 
 use crate::fixtures::{
     compiler, program_path, programs_dir, root, run, run_successfully, run_under_memcheck, write_source,
 };
+
+/// The name of these tests among those that were not run. Installing and linking statically take over a minute.
+const INSTALLED_TREE: &str = "the installed C library";
 
 /// The inputs of an installation other than the libraries: the installed files, and the code that installs them.
 const INPUT_PATHS: [&str; 7] =
@@ -91,6 +95,9 @@ impl Installation {
 
 #[test]
 fn everything_is_installed_where_the_tools_look_for_it() {
+    if skips_long_test_outside_ci(INSTALLED_TREE) {
+        return;
+    }
     let installed = Installation::new().prefix.join("lib");
     let [shared, archive] = ["libgocore_etcd.so", "libgocore_etcd.a"].map(|name| installed.join(name));
     let built = Library { shared, archive, target: host().expect("a target") };
@@ -125,6 +132,9 @@ fn everything_is_installed_where_the_tools_look_for_it() {
 
 #[test]
 fn cmake_refuses_the_library_only_to_programs_that_need_a_newer_one() {
+    if skips_long_test_outside_ci(INSTALLED_TREE) {
+        return;
+    }
     needs!(Program("cmake"));
     let dir = tempfile::tempdir().expect("a directory");
     let script = dir.path().join("asks.cmake");
@@ -141,6 +151,9 @@ fn cmake_refuses_the_library_only_to_programs_that_need_a_newer_one() {
 
 #[test]
 fn the_licence_of_everything_that_is_linked_in_is_installed() {
+    if skips_long_test_outside_ci(INSTALLED_TREE) {
+        return;
+    }
     let installed = Installation::new();
     let documents = installed.prefix().join("share/doc/gocore_etcd");
     let read = |name: &str| fs::read_to_string(documents.join(name)).expect("a string");
@@ -173,6 +186,9 @@ pub extern "C" fn neighbour(at: usize) -> bool {
 
 #[tokio::test]
 async fn the_static_library_defines_only_its_own_functions_beside_another_library_in_rust() {
+    if skips_long_test_outside_ci(INSTALLED_TREE) {
+        return;
+    }
     let installed = Installation::new();
     let mut nm = Command::new("nm");
     nm.args(["-g", "--defined-only", "--format=posix"]).arg(installed.prefix().join("lib/libgocore_etcd.a"));

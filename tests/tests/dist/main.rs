@@ -6,6 +6,7 @@
 #![cfg(target_os = "linux")]
 
 mod c;
+mod licences;
 mod other_platforms; // The C library with musl, and on Arm.
 mod program;
 mod python_and_rust;

@@ -8,7 +8,7 @@ use gocore_etcd_release::paths::workspace;
 use gocore_etcd_release::site;
 use gocore_etcd_tests::needs::Need;
 use gocore_etcd_tests::python::Python;
-use gocore_etcd_tests::skip::count_pytest;
+use gocore_etcd_tests::skip::{count_pytest, skips_long_test_outside_ci};
 use gocore_etcd_tests::{debian, needs, skip_or_fail_in_ci};
 
 /// Playwright, which controls the browser, and pytest, with what they need.
@@ -38,6 +38,9 @@ fn chromium() -> (PathBuf, Vec<PathBuf>) {
 
 #[test]
 fn the_build_finds_broken_links_and_calls_without_text() {
+    if skips_long_test_outside_ci("the checks of the site") {
+        return;
+    }
     needs!(Python);
     match site::tools() {
         Ok(tools) => pytest(tools.command(), "tests/test_build.py"),

@@ -150,20 +150,3 @@ fn cargo(args: &[&str]) -> Result<String> {
     // If a developer has set this variable, `cargo tree` would list the whole workspace.
     output_of(crate::cargo::cargo(args).env_remove("CARGO_RESOLVER_FEATURE_UNIFICATION"))
 }
-
-#[cfg(test)]
-mod tests {
-    use super::third_party;
-    use crate::platform::{MACOS, Platform};
-
-    #[test]
-    fn every_package_has_its_list_for_every_target() {
-        for target in Platform::ALL.map(Platform::triple).iter().map(String::as_str).chain([MACOS]) {
-            for package in ["gocore-etcd-ffi", "gocore-etcd-cli", "gocore-etcd-python"] {
-                let list = third_party(package, target).unwrap_or_else(|why| panic!("{package}, {target}: {why:#}"));
-                assert!(list.contains("tokio v1"), "{package}, {target}");
-                assert_eq!(list.contains("inotify v"), target != MACOS, "{package}, {target}");
-            }
-        }
-    }
-}

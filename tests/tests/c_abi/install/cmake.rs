@@ -8,10 +8,11 @@ use std::time::SystemTime;
 
 use gocore_etcd_release::install::STATIC_LIBS;
 use gocore_etcd_tests::cargo::remove_package_env;
+use gocore_etcd_tests::skip::skips_long_test_outside_ci;
 use gocore_etcd_tests::{Server, documents, needs};
 use tempfile::TempDir;
 
-use super::Installation;
+use super::{INSTALLED_TREE, Installation};
 use crate::fixtures::{root, run, run_successfully};
 
 /// A user's project. It builds `examples/c/lock.c` twice: as `program` with the manual's lines, and as `linked_in`.
@@ -108,6 +109,9 @@ async fn a_project_builds_the_library_from_git_once_and_installs_it_with_its_pro
 
 #[tokio::test]
 async fn a_project_installs_the_library_of_an_archive_with_its_program() {
+    if skips_long_test_outside_ci(INSTALLED_TREE) {
+        return;
+    }
     needs!(Program("cmake"));
     let project = Project::new("");
     run_successfully(project.configure_with(&project.archive(), &[]));
@@ -117,6 +121,9 @@ async fn a_project_installs_the_library_of_an_archive_with_its_program() {
 
 #[test]
 fn a_library_that_find_package_has_found_is_used_in_place_of_the_fetched_one() {
+    if skips_long_test_outside_ci(INSTALLED_TREE) {
+        return;
+    }
     needs!(Program("cmake"));
     let installed = format!("-DCMAKE_PREFIX_PATH={}", Installation::new().prefix().display());
     for is_archive in [false, true] {
@@ -128,6 +135,9 @@ fn a_library_that_find_package_has_found_is_used_in_place_of_the_fetched_one() {
 
 #[test]
 fn a_library_that_a_subdirectory_has_found_serves_the_whole_project() {
+    if skips_long_test_outside_ci(INSTALLED_TREE) {
+        return;
+    }
     needs!(Program("cmake"));
     let project = Project::new("add_subdirectory(third_party)");
     let lines = "find_package(gocore_etcd REQUIRED)\ninclude(FetchContent)\n\
