@@ -141,8 +141,11 @@ impl Server {
         }
         let Version { major, minor, .. } = self.etcd().version;
         let version_metric = format!("etcd_cluster_version{{cluster_version=\"{major}.{minor}\"}}");
-        let Ok(metrics) = self.try_metrics().await else { return false };
-        metrics.get(&version_metric) == 1.0 || self.etcd().version < REPORTS_CLUSTER_VERSION_AT_ONCE
+        // Parsing all metrics at each attempt would be slow.
+        let Ok(metrics) = http::get(self.ports.metrics.number(), "/metrics", HEALTH_TIMEOUT).await else {
+            return false;
+        };
+        metrics.contains(&format!("\n{version_metric} 1\n")) || self.etcd().version < REPORTS_CLUSTER_VERSION_AT_ONCE
     }
 
     pub(crate) async fn enable_auth(&self) {
