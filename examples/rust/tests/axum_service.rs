@@ -5,6 +5,7 @@ use std::process::Stdio;
 use gocore_etcd_core::Document;
 use gocore_etcd_tests::cargo::{build_files, cargo, remove_package_env};
 use gocore_etcd_tests::fixtures::{WAIT_TIMEOUT, client_of};
+use gocore_etcd_tests::skip::skips_long_test_outside_ci;
 use gocore_etcd_tests::{Etcd, Server, documents, eventually};
 use tokio::io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader};
 use tokio::net::{TcpListener, TcpSocket, TcpStream};
@@ -19,6 +20,9 @@ fn the_recipe_is_the_example() {
 
 #[test]
 fn its_own_test_passes_with_the_test_server() {
+    if skips_long_test_outside_ci("`cargo test` of a recipe, under `test-server`") {
+        return;
+    }
     let build = cargo(&["build", "--locked", "--bin", "gocore-etcd"]);
     let [program] = build_files(build, ["gocore-etcd"]).expect("it is built");
     let mut command = std::process::Command::new(program);

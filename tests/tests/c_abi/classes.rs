@@ -5,10 +5,13 @@ use std::fs;
 
 use gocore_etcd_tests::needs;
 use gocore_etcd_tests::needs::Need;
-use gocore_etcd_tests::skip::omits_long_part;
+use gocore_etcd_tests::skip::{omits_long_part, skips_long_test_outside_ci};
 
 use crate::fixtures::{check_unless_cached, compiler, root, run_successfully};
 use crate::header::{assert_compiles, declarations, header};
+
+/// The name of the slow tests that run no program, among those that were not run.
+const COMPILER_CHECKS: &str = "what compilers make of the C++ headers";
 
 /// The parts of `gocore_etcd.hpp`, by the names with which a program may include them.
 fn parts() -> Vec<String> {
@@ -26,6 +29,9 @@ fn read(name: &str) -> String {
 
 #[test]
 fn each_header_compiles_alone_with_and_without_exceptions() {
+    if skips_long_test_outside_ci(COMPILER_CHECKS) {
+        return;
+    }
     needs!(Cplusplus);
     check_unless_cached("alone", file!(), || {
         let dir = tempfile::tempdir().expect("a directory");
@@ -46,6 +52,9 @@ fn each_header_compiles_alone_with_and_without_exceptions() {
 /// The rule stands above `Handle` in handle.hpp.
 #[test]
 fn a_program_with_one_lock_compiles_no_containers_that_it_can_do_without() {
+    if skips_long_test_outside_ci(COMPILER_CHECKS) {
+        return;
+    }
     needs!(Cplusplus);
     check_unless_cached("containers", file!(), || {
         let mut command = compiler("g++", "c++17");
@@ -109,6 +118,9 @@ const CORRECT_USES: &str = r#"
 
 #[test]
 fn a_compiler_warns_of_each_statement_that_discards_what_it_has_acquired() {
+    if skips_long_test_outside_ci(COMPILER_CHECKS) {
+        return;
+    }
     needs!(Cplusplus);
     let mut compilers = vec!["g++"];
     match Need::Program("clang++").missing() {
