@@ -43,7 +43,7 @@ pub(super) enum Command {
     ///
     /// It works also while other clients do the same, and if the old value is not valid YAML. The index after the last
     /// item of a list adds one; to start a list, set it to `[]` first. Several `set`s of the same index write the same
-    /// item, and a new list replaces the whole list.
+    /// item, and a new list replaces the whole list. An overlay must set a list of a lower layer as a whole.
     ///
     /// A dot in a new path starts a nested map, unless the same map already has a name with a dot and the same first
     /// part: next to `org.app: INFO`, `org.web` is one name. Write other such names as 'k8s\.io/os'.

@@ -155,7 +155,10 @@ impl RawMap {
         let Some((first, below)) = new.0.split_first() else {
             return Ok(self.value_at_mut(&keys).map(|old| std::mem::replace(old, value)));
         };
-        let no_list = || Err(format!("{path} has an index where there is no list: set that to [] first"));
+        let no_list = || {
+            let advice = "set the list as a whole, also to change an item of a lower layer's list";
+            Err(format!("{path} has an index where there is no list: {advice}"))
+        };
         if below.iter().any(|step| step.is_index) {
             return no_list();
         }

@@ -139,6 +139,8 @@ async fn unset_names_the_outermost_map_that_it_has_emptied_with_the_command_that
 async fn set_warns_if_it_creates_a_map_whose_key_looks_like_an_index() {
     let shell = Shell::open().await;
     shell.config(&["set", "shop", "hosts", "[a]"], 0).await;
+    let refused = shell.config(&["set", "shop", "servers[1].port", "9"], 64).await.err;
+    assert!(refused.contains("set the list as a whole"), "{refused}");
     for (path, map) in [("servers.1.port", "servers"), ("-x.12", "-x")] {
         let said = shell.config(&["set", "--", "shop", path, "9"], 0).await.err;
         assert!(said.contains(&format!("{map} is a map")) && said.contains("set as a whole"), "{said}");
