@@ -109,6 +109,8 @@ impl Library {
         let mut compiler = compiler_for(source);
         compiler.args(args).arg(source);
         compiler.arg("-L").arg(&self.dir).arg("-lgocore_etcd").arg(format!("-Wl,-rpath,{}", self.dir.display()));
+        // With this, the rpath wins over an installed library in `LD_LIBRARY_PATH`.
+        compiler.arg("-Wl,--disable-new-dtags");
         compile_if_changed(compiler, program, &[source, &workspace().join("ffi/abi/symbols.txt")])
     }
 }

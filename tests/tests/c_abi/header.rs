@@ -7,7 +7,9 @@ use gocore_etcd_tests::python::Python;
 use gocore_etcd_tests::skip::skips_long_test_outside_ci;
 use gocore_etcd_tests::skip_or_fail_in_ci;
 
-use crate::fixtures::{check_unless_cached, compiler, has_cplusplus, library, root, run_successfully};
+use crate::fixtures::{
+    check_unless_cached, compile, compiler, has_cplusplus, library, root, run_successfully, write_source,
+};
 
 const STANDARDS: [(&str, &str, &str); 6] = [
     ("gcc", "c99", "c"),
@@ -194,4 +196,14 @@ fn the_library_has_no_trace_of_the_simulation() {
     };
     assert!(found("lock.acquire"), "texts of the library are found");
     assert!(!found("runs in a simulated world"), "the library contains core/src/base/simulation.rs");
+}
+
+#[test]
+fn the_programs_of_the_tests_load_the_built_library_and_not_an_installed_one() {
+    let installed = tempfile::tempdir().expect("a directory");
+    std::fs::write(installed.path().join("libgocore_etcd.so.0"), "not a library").expect("written");
+    let code = "#include <gocore_etcd.h>\nint main(void) { gocore_etcd_client_free(0); return 0; }\n";
+    let mut program = Command::new(compile(&write_source("loads.c", code).to_string_lossy()));
+    program.env("LD_LIBRARY_PATH", installed.path());
+    run_successfully(program);
 }
