@@ -76,9 +76,15 @@ pub fn not_checked(what: &str, why: &str) {
     count_as_skipped();
 }
 
-/// Adds the tests of a run of pytest, which has printed `output`, to the totals.
+/// Counts the tests of a run of pytest, which has printed `output`, in place of the current test. The caller must fail
+/// if one of them has.
 pub fn count_pytest(output: &str) {
-    add_totals(Totals::parse(output.lines().last().unwrap_or_default()));
+    let totals = Totals::parse(output.lines().last().unwrap_or_default());
+    if totals != Totals::default() {
+        add_totals(totals);
+        let has_failed = totals.failed > 0;
+        correct_once(Totals { passed: -i64::from(!has_failed), failed: -i64::from(has_failed), skipped: 0 });
+    }
 }
 
 /// Whether `CI=true`.
@@ -87,12 +93,17 @@ pub fn is_ci() -> bool {
 }
 
 fn count_as_skipped() {
+    correct_once(Totals { passed: -1, failed: 0, skipped: 1 });
+}
+
+/// Corrects how Rust's harness counts the current test.
+fn correct_once(correction: Totals) {
     thread_local! {
         /// Each test has a thread of its own.
-        static IS_COUNTED: Cell<bool> = const { Cell::new(false) };
+        static IS_CORRECTED: Cell<bool> = const { Cell::new(false) };
     }
-    if !IS_COUNTED.replace(true) {
-        add_totals(Totals { passed: -1, failed: 0, skipped: 1 });
+    if !IS_CORRECTED.replace(true) {
+        add_totals(correction);
     }
 }
 

@@ -68,9 +68,14 @@ pub(crate) fn run(args: &[String]) -> Result<ExitCode> {
     if let Err(error) = &tested {
         eprintln!("xtask: {error:#}");
     }
-    let (not_run, corrections) = report.read()?;
+    let (mut not_run, corrections) = report.read()?;
+    not_run += &results.ignored;
+    if results.ignored.is_empty() && results.totals.skipped > 0 {
+        // With `--quiet`, the programs do not name them.
+        not_run += "the ignored tests: `--all` runs them\n";
+    }
     results.totals += corrections;
-    println!("{etcd}; {}", summary(&args, any_was_run, &(not_run + &results.ignored)));
+    println!("{etcd}; {}", summary(&args, any_was_run, &not_run));
     println!("{}", results.totals);
     Ok(if tested.is_ok() { ExitCode::SUCCESS } else { ExitCode::FAILURE })
 }

@@ -30,12 +30,13 @@ fn pytest(python: &Python, place: &str) {
     // The skips are judged below, together with their place.
     pytest.env_remove("CI");
     let output = pytest.output().expect("pytest starts");
-    count_pytest(&String::from_utf8_lossy(&output.stdout));
-    let output = checked(&pytest, &output);
-    for (test, why) in output.lines().filter_map(|line| line.strip_prefix("SKIPPED ")?.split_once(" - ")) {
+    let printed = String::from_utf8_lossy(&output.stdout);
+    count_pytest(&printed);
+    for (test, why) in printed.lines().filter_map(|line| line.strip_prefix("SKIPPED ")?.split_once(" - ")) {
         let test = test.rsplit("::").next().unwrap_or(test);
         omit_or_fail_in_ci(&format!("{test}{place}"), why.trim_start_matches("Skipped: "));
     }
+    checked(&pytest, &output);
 }
 
 /// Runs a command and returns its output, which is shown if it fails.

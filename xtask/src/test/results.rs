@@ -19,6 +19,8 @@ impl Results {
         // Some tests run their program again, and its output may stand within theirs. Only the outermost one counts.
         let mut depth = 0_usize;
         let mut has_counted_failure = false;
+        // For a program that crashes before it prints its result.
+        let mut passed_so_far = 0;
         for line in output {
             self.failures.read_line(line);
             if line.starts_with("running ") && (line.ends_with(" test") || line.ends_with(" tests")) {
@@ -29,11 +31,15 @@ impl Results {
                     let totals = Totals::parse(line);
                     has_counted_failure |= totals.failed > 0;
                     self.totals += totals;
+                    passed_so_far = 0;
                 }
             } else if failed_target(line).is_some() {
                 // A program that has crashed is one failure.
                 self.totals.failed += i64::from(!has_counted_failure);
-                (depth, has_counted_failure) = (0, false);
+                self.totals.passed += passed_so_far;
+                (depth, has_counted_failure, passed_so_far) = (0, false, 0);
+            } else if depth == 1 && line.starts_with("test ") && line.ends_with(" ... ok") {
+                passed_so_far += 1;
             } else if let Some((name, why)) = line.strip_prefix("test ").and_then(|it| it.split_once(" ... ignored, "))
             {
                 self.ignored += &format!("{name}: {why}\n");
@@ -50,6 +56,7 @@ mod tests {
     fn each_test_counts_once_and_a_crash_is_a_failure() {
         let output = "\
 running 4 tests
+test one ... ok
 test long::one ... ignored, takes long
 ---- runs_itself stdout ----
 running 1 test
@@ -57,12 +64,13 @@ test result: FAILED. 0 passed; 1 failed; 0 ignored; 0 measured; 3 filtered out
 test result: FAILED. 2 passed; 1 failed; 1 ignored; 0 measured; 0 filtered out
 error: test failed, to rerun pass `--test first`
 running 9 tests
+test before_the_crash ... ok
 error: test failed, to rerun pass `--test crashes`
 running 5 tests
 test result: ok. 5 passed; 0 failed; 0 ignored; 0 measured; 0 filtered out";
         let mut results = Results::default();
         results.read(output.lines());
-        assert_eq!(results.totals.to_string(), "7 passed, 2 failed, 1 skipped");
+        assert_eq!(results.totals.to_string(), "8 passed, 2 failed, 1 skipped");
         assert_eq!(results.ignored, "long::one: takes long\n");
     }
 }
