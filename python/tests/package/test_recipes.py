@@ -158,6 +158,10 @@ def test_gunicorn_deregisters_before_the_last_request_ends(  # noqa: PLR0917
     assert etcd_client.try_lock("held") is not None, "it was free when the worker had ended"
 
 
+# Without a handler, Python prints the library's records without their level.
+LOG_LEVELS = "import logging; logging.basicConfig()\n"
+
+
 @pytest.mark.parametrize("server", ["uvicorn", "gunicorn"])
 def test_a_web_server_starts_serves_and_stops_without_etcd(  # noqa: PLR0917
     start, etcd, etcd_client, require_package, port, tmp_path, until, server
@@ -166,12 +170,12 @@ def test_a_web_server_starts_serves_and_stops_without_etcd(  # noqa: PLR0917
     etcd.stop()
     if server == "uvicorn":
         service, command = "billing", ["--port", str(port), "main:app"]
-        process = start("main.py", doc_code_block("recipes.md", "FastAPI"), "-m", server, *command)
+        process = start("main.py", LOG_LEVELS + doc_code_block("recipes.md", "FastAPI"), "-m", server, *command)
     else:
         (tmp_path / "shop.py").write_text(SLOW_WSGI)
         # The worker is replaced after every third request.
         service, command = "web", ["--bind", f"127.0.0.1:{port}", "--max-requests", "3", "shop:app"]
-        process = start("gunicorn.conf.py", doc_code_block("recipes.md", "gunicorn"), "-m", server, *command)
+        process = start("gunicorn.conf.py", LOG_LEVELS + doc_code_block("recipes.md", "gunicorn"), "-m", server, *command)
     until(lambda: process.poll() is not None or get(port, "/docs") == 200, "the start")
     etcd.start()
     until(lambda: etcd_client.discover(service, timeout=60))
@@ -179,7 +183,9 @@ def test_a_web_server_starts_serves_and_stops_without_etcd(  # noqa: PLR0917
     assert [get(port, "/docs") for _ in range(4)] == [200] * 4
     output = terminate(process)
     assert "Traceback" not in output
-    assert "error" not in output.lower().replace("(os error", "")
+    # The library warns of the outage, with its cause as `error=`. How often depends on how long etcd takes to start.
+    other_lines = [line for line in output.splitlines() if not line.startswith("WARNING:gocore_etcd")]
+    assert "error" not in "\n".join(other_lines).lower().replace("(os error", ""), output
     # uvicorn raises the signal again after its shutdown.
     assert process.returncode in {0, -signal.SIGTERM}
 
