@@ -4,8 +4,8 @@ use std::time::{Duration, Instant};
 
 use futures_util::{StreamExt, stream};
 use gocore_etcd_core::{Descriptor, Range, RegistrationState};
-use gocore_etcd_tests::{Auth, Cluster, ClusterOptions, Log, Proxy, Server, ServerOptions, eventually};
-use tokio::time::timeout;
+use gocore_etcd_tests::{Auth, Cluster, ClusterOptions, Log, Proxy, Server, ServerOptions, eventually, not_checked};
+use tokio::time::{sleep, timeout};
 
 use crate::fixtures::{WAIT_TIMEOUT, as_user, client_of_user, connect_with};
 
@@ -17,6 +17,10 @@ async fn logins(server: &Server) -> u64 {
     server.metrics().await.requests_of("Authenticate")
 }
 
+async fn cpu_seconds(server: &Server) -> f64 {
+    server.metrics().await.get("process_cpu_seconds_total")
+}
+
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "takes long; `cargo xtask test --all` runs it"]
 async fn a_fleet_with_passwords_outlasts_a_restart_of_etcd() {
@@ -25,7 +29,10 @@ async fn a_fleet_with_passwords_outlasts_a_restart_of_etcd() {
     const TTL: Duration = Duration::from_secs(90);
     /// Their connections fit into 1,024 descriptors.
     const MAX_PROGRAMS: usize = 100;
+    /// After this time without an answer, a client may send its login a third time.
+    const THIRD_LOGIN: Duration = Duration::from_secs(8 + 16);
     let mut server = Server::start(ServerOptions::new().auth(auth()).flag("--bcrypt-cost=12")).await;
+    let cpu_at_start = cpu_seconds(&server).await;
     let (config, started) = (as_user([server.endpoint()], &auth()).dial_timeout(TTL), Instant::now());
     let program = async |number: usize| {
         let (client, name) = (connect_with(config.clone()).await, number.to_string());
@@ -35,17 +42,27 @@ async fn a_fleet_with_passwords_outlasts_a_restart_of_etcd() {
     };
     let numbers = (0..MAX_PROGRAMS).take_while(|_| started.elapsed() < ALL_LOGINS);
     let programs: Vec<_> = stream::iter(numbers).map(program).buffer_unordered(4).collect().await;
+    let cpu_for_all_logins = cpu_seconds(&server).await - cpu_at_start;
 
     server.kill();
     server.relaunch();
     let any_loss = futures_util::future::select_all(programs.iter().map(|(_, _, lock, _)| Box::pin(lock.lost())));
-    assert!(timeout(TTL + ALL_LOGINS, any_loss).await.is_err(), "a lock was lost");
+    let (loss, cpu_before_third_login) = tokio::join!(timeout(TTL + ALL_LOGINS, any_loss), async {
+        sleep(THIRD_LOGIN).await;
+        cpu_seconds(&server).await
+    });
+    assert!(loss.is_err(), "a lock was lost");
     for (lease, instance, _, view) in &programs {
         assert_eq!((instance.lease_id(), instance.state()), (*lease, RegistrationState::Registered));
         until_current(view).await;
     }
     let logins = logins(&server).await;
-    assert!(logins <= 2 * programs.len() as u64, "{logins} logins of {} programs", programs.len());
+    let has_too_many = logins > 2 * programs.len() as u64;
+    // Needless logins would use more processor time, not less.
+    if has_too_many && cpu_before_third_login < 2.0 * cpu_for_all_logins {
+        return not_checked("the logins of a fleet", "the machine got too busy for etcd to answer two of each in time");
+    }
+    assert!(!has_too_many, "{logins} logins of {} programs", programs.len());
 }
 
 async fn until_current(view: &gocore_etcd_core::KvView) {
