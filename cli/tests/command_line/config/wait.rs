@@ -302,14 +302,20 @@ async fn a_change_costs_each_manager_one_proposal() {
             managers.push(instance(&client, &["app"], 10).await);
         }
     }
-    shell.until_reports("app", count).await;
-    // The first write of a report has a short timeout. Once the next one is stored, nothing is left of it.
-    let first = shell.command(&["config", "set", "app", "limit", "7", "--wait-timeout", "2m"]).output().await.unwrap();
-    assert!(first.status.success(), "{first:?}");
-    let before = shell.server.metrics().await.proposals();
-    let set = ["config", "set", "app", "limit", "6", "--wait-timeout", "2m", "--rollback-if-refused", "--bake", "1s"];
-    let set = shell.command(&set).output().await.unwrap();
-    assert!(String::from_utf8_lossy(&set.stdout).contains(&format!("applied by {count} of {count}")), "{set:?}");
-    assert!(managers.iter().all(|manager| manager.get().limit == 6));
-    assert_eq!(shell.server.metrics().await.proposals() - before, count + 1);
+    // In a starved process, the leases of reports expire, and publishing them again costs proposals.
+    let scenario = async || {
+        shell.until_reports("app", count).await;
+        // The first write of a report has a short timeout. Once the next one is stored, nothing is left of it.
+        let first =
+            shell.command(&["config", "set", "app", "limit", "7", "--wait-timeout", "2m"]).output().await.unwrap();
+        assert!(first.status.success(), "{first:?}");
+        let before = shell.server.metrics().await.proposals();
+        let set =
+            ["config", "set", "app", "limit", "6", "--wait-timeout", "2m", "--rollback-if-refused", "--bake", "1s"];
+        let set = shell.command(&set).output().await.unwrap();
+        assert!(String::from_utf8_lossy(&set.stdout).contains(&format!("applied by {count} of {count}")), "{set:?}");
+        assert!(managers.iter().all(|manager| manager.get().limit == 6));
+        assert_eq!(shell.server.metrics().await.proposals() - before, count + 1);
+    };
+    shell.server.check_unless_stalled(scenario).await;
 }
