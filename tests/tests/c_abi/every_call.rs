@@ -30,6 +30,9 @@ use crate::parse::Header;
 /// For calls that are expected to fail, and for those that are not.
 const SHORT_TIMEOUT: Duration = Duration::from_secs(1);
 const LONG_TIMEOUT: Duration = Duration::from_secs(60);
+/// For the faults of a cluster. All clients together need more CPU time to probe its members than a busy machine gives
+/// them, so they would take a member that answers for silent.
+const CALLS_AT_ONCE: usize = 12;
 const REFUSED: &str = "Connection refused";
 const PYTHON_PROGRAM: &str = "python/tests/agents/every_call.py";
 
@@ -275,7 +278,7 @@ async fn every_call_names_a_denial_and_its_key() {
 #[tokio::test]
 #[ignore = "takes long; `cargo xtask test --all` runs it"]
 async fn every_call_names_a_missing_quorum() {
-    assert_no_deviations(all_calls(), async |group| {
+    assert_no_deviations(all_calls().flat_map(|group| group.split(CALLS_AT_ONCE)), async |group| {
         let mut cluster = Cluster::start_with(ClusterOptions::new(3).without_peer_proxies()).await;
         let mut calls = Calls::prepare(group, &cluster.direct_endpoints(), None, 3 * SHORT_TIMEOUT, "quorum").await;
         (1..3).for_each(|member| cluster.kill(member));
@@ -298,8 +301,6 @@ async fn every_call_that_may_be_repeated_succeeds_when_the_leader_of_etcd_freeze
     const TIMEOUT: Duration = Duration::from_millis(6500);
     /// An election takes longer only if the votes are split, or the machine stalls.
     const MAX_ELECTION: Duration = Duration::from_millis(2500);
-    /// All clients together need more CPU time to find the new leader than a busy machine gives them within the timeout.
-    const CALLS_AT_ONCE: usize = 12;
     assert_no_deviations(all_calls().flat_map(|group| group.split(CALLS_AT_ONCE)), async |group| {
         let cluster = Cluster::start_with(ClusterOptions::new(3).without_peer_proxies()).await;
         let mut calls = Calls::prepare(group, &cluster.direct_endpoints(), None, TIMEOUT, "").await;
