@@ -33,7 +33,8 @@ fn the_same_wheel_works_with_the_other_interpreters_of_the_machine() {
     let dir = tempfile::tempdir().expect("a directory");
     let wheel = python::wheel("dev", dir.path()).unwrap_or_else(|why| panic!("{why:#}"));
     for other in other_pythons {
-        pytest(&other.install(&wheel, &dir.path().join("env")).unwrap_or_else(|why| panic!("{why:#}")), ELSEWHERE);
+        let python = other.install_with_own_tools(&wheel, &dir.path().join("env"));
+        pytest(&python.unwrap_or_else(|why| panic!("{why:#}")), ELSEWHERE);
     }
 }
 
