@@ -95,6 +95,7 @@ def arguments_of(settings: Any) -> Values:
         return reader_of(cls)(raw)
 
     bare: Values = {}
+    # A class with required fields makes nothing without arguments.
     with suppress(Exception):
         bare = document_of(cls()).nested()
     if bare == wanted and is_section(cls):

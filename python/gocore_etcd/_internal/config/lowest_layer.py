@@ -115,6 +115,7 @@ class LowestLayer:
         return found
 
     def _instance_of(self, cls: Any) -> Any:
+        # The class may need values that only higher layers have. It reports its errors when all layers are read.
         with suppress(Exception):
             return reader_of(cls)(as_raw(_required_sections(cls)))
         from_sources = from_own_sources(cls) if has_own_sources(cls) else None

@@ -27,6 +27,7 @@ def unconverted_values(cls: Any) -> dict[str, Any]:
 
 def ignores_arguments(cls: Any) -> bool:
     """Return whether none of the sources of a class passes on the arguments of its constructor."""
+    # The class reports the error of a source when it reads the settings.
     with suppress(Exception):
         sources = _sources(cls, {"-": None})
         # Those for files are subclasses of that for arguments.

@@ -181,6 +181,7 @@ class SettingsConverter(Generic[T]):
     def _given_values(self, settings: T, inputs: Values, *others: T) -> Iterator[tuple[Path, Field, Any]]:
         """Yield the excluded fields whose values are neither what the class makes nor those of ``others``."""
         if found := list(excluded_values(settings)):
+            # The class may refuse its inputs without the excluded values. Then it has not made these itself.
             with suppress(Exception):
                 others = (*others, self._from_raw(as_raw(inputs), settings))
             known = [{path: value for path, _, value in excluded_values(other)} for other in others]
