@@ -1,4 +1,4 @@
-//! The watches in docs/c-and-cpp.md, with the page's `main` and command, print each change, end at Enter, and print why
+//! The watches in docs/c-and-cpp.md, with the page's `main` and commands, print each change, end at Enter, and print why
 //! they cannot start.
 
 use std::path::Path;
@@ -83,12 +83,19 @@ async fn the_documented_watches_print_each_change_and_their_errors() {
     example.assert_prints("a:80 is available").await;
     instance.deregister().await.expect("deregister");
     example.assert_prints("a:80 is gone").await;
+    run_in_shell(&blocks_with("sh", &["gocore-etcd register"]), &server).await;
+    example.assert_prints("10.0.0.5:8080 is available").await;
+    example.assert_prints("10.0.0.5:8080 is gone").await;
 
     fs::write(dir.path().join("billing.yaml"), "port: 1").expect("written");
     example.press_enter().await;
     example.assert_prints(r#"{"port":8080} is now {"port":1}"#).await;
     run_in_shell(&blocks_with("sh", &["gocore-etcd config set"]), &server).await;
     example.assert_prints(r#"{"port":1} is now {"port":9090}"#).await;
+    // Refused, so the next line is that of the `unset`.
+    run_in_shell("gocore-etcd config set billing port 80a", &server).await;
+    run_in_shell(&blocks_with("sh", &["gocore-etcd config unset"]), &server).await;
+    example.assert_prints(r#"{"port":9090} is now {"port":1}"#).await;
     example.assert_ends().await;
 
     let without_client = program().replace("(client, stdout)", "(NULL, stdout)");
