@@ -80,9 +80,9 @@ class Client(
     a new one.
 
     If etcd is unavailable at the end of a ``with`` block, that raises no exception, and an exception from the block's
-    body is passed on. All blocks that are exited, of clients and of what they hold, together wait for etcd for at most
-    4 s. What is not released by then ends with its TTL, and a warning is logged. If a lock or leadership was lost, its
-    block raises LostError, with the body's exception as its ``__context__``.
+    body is passed on. Blocks that are exited directly after each other, of clients and of what they hold, together wait
+    for etcd for at most 4 s. What is not released by then ends with its TTL, and a warning is logged. If a lock or
+    leadership was lost, its block raises LostError, with the body's exception as its ``__context__``.
 
     """
 
