@@ -175,7 +175,8 @@ def test_a_web_server_starts_serves_and_stops_without_etcd(  # noqa: PLR0917
         (tmp_path / "shop.py").write_text(SLOW_WSGI)
         # The worker is replaced after every third request.
         service, command = "web", ["--bind", f"127.0.0.1:{port}", "--max-requests", "3", "shop:app"]
-        process = start("gunicorn.conf.py", LOG_LEVELS + doc_code_block("recipes.md", "gunicorn"), "-m", server, *command)
+        settings = LOG_LEVELS + doc_code_block("recipes.md", "gunicorn")
+        process = start("gunicorn.conf.py", settings, "-m", server, *command)
     until(lambda: process.poll() is not None or get(port, "/docs") == 200, "the start")
     etcd.start()
     until(lambda: etcd_client.discover(service, timeout=60))
