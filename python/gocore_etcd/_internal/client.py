@@ -195,11 +195,11 @@ class ClientBase:
         self._kept_alive.clear()
         lifetime.remove_client(self)
 
+    def _note_crash(self) -> None:
+        self._native_client("client.close").note_crash()
+
     def _begin_close(self) -> _native.Operation:
-        native = self._native_client("client.close")
-        if dispatch.is_exiting() and program.has_crashed():
-            native.note_crash()
-        operation = _native.client_close(native, USE_DEFAULT_TIMEOUT)
+        operation = _native.client_close(self._native_client("client.close"), USE_DEFAULT_TIMEOUT)
         self._closing = True
         for work in self._running_work.all():
             work.guard.end()

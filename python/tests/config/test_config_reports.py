@@ -178,6 +178,35 @@ def test_a_report_is_marked_as_ended_unless_an_exception_ends_the_program(run_re
     assert run_reporting(code)[0]["ended"] is ended
 
 
+UNTIL_THE_REPORT_IS_GONE = """
+import sys
+from gocore_etcd import Client, Range
+with Client(sys.argv[1]) as client:
+    while client.kv.list(Range.prefix(sys.argv[2] + "/.gocore-status/")).kvs:
+        pass
+"""
+
+# A handler's thread ends its watch when it finds that the program is exiting. This does so at the earliest moment.
+WATCH_ENDS_FIRST = f"""
+import subprocess
+from gocore_etcd._internal.shared import dispatch
+def set_and_end_watch(state, name, value):
+    object.__setattr__(state, name, value)
+    if name == "is_exiting":
+        settings.stop_watch()
+        subprocess.run([sys.executable, "-c", {UNTIL_THE_REPORT_IS_GONE!r}, *sys.argv[1:]], check=True, timeout=50)
+        print("the watch has ended", file=sys.stderr)
+dispatch.State.__setattr__ = set_and_end_watch
+"""
+
+
+@pytest.mark.parametrize(("code", "ended"), [("1 / 0", False), ("sys.exit()", True)])
+def test_a_crash_is_told_from_an_exit_if_the_watch_ends_before_its_client(run_reporting, code, ended):
+    report, stderr = run_reporting(WATCH_ENDS_FIRST + code)
+    assert "the watch has ended" in stderr
+    assert report["ended"] is ended
+
+
 @pytest.mark.parametrize(("arguments", "name"), [(["./billing.py"], "billing.py"), (["-m", "shop"], "shop")])
 def test_a_program_is_listed_by_its_script_or_module(run_reporting, arguments, name):
     report, stderr = run_reporting("with client.lock('a'): print(client.contenders('a'), file=sys.stderr)", arguments)

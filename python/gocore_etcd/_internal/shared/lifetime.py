@@ -33,6 +33,9 @@ class Closable(Protocol):
     _closing: bool
     """Whether the application has started to close it."""
 
+    def _note_crash(self) -> None:
+        """Keep the reports of its configuration managers from being marked as ended."""
+
     def _begin_close(self) -> Operation:
         """Close it, even if that was started before."""
 
@@ -153,6 +156,11 @@ def shut_down() -> None:
         # Python aborts the process if such an interpreter ends with a thread left. So handlers still get their answers.
         unclosed = _close_all(state, until)
         pool.current().stop(SUBINTERPRETER_EXIT_TIMEOUT)
+
+    # Before `is_exiting` is set: a handler's thread that sees it ends its watch, and with it the manager's report.
+    if program.has_crashed():
+        for client in open_clients():
+            client._note_crash()  # noqa: SLF001
 
     # The callbacks run even if the rest is interrupted, for instance by Ctrl-C. Otherwise a thread could be notified
     # later and return to a finalized interpreter.
