@@ -3,7 +3,7 @@
 import pytest
 
 PROGRAM = """
-    import contextlib, os, resource, threading, time
+    import contextlib, ctypes, os, resource, threading, time
     from functools import partial
     from gocore_etcd import Client, Descriptor, config
 
@@ -15,10 +15,7 @@ PROGRAM = """
 
     @contextlib.contextmanager
     def shortage(kind):
-        before, user = resource.getrlimit(kind), os.getuid()
-        if kind == resource.RLIMIT_NPROC and user == 0:  # The limit does not bind root.
-            with contextlib.suppress(OSError):
-                os.setresuid(65534, 65534, 0)
+        before = resource.getrlimit(kind)
         resource.setrlimit(kind, (0, before[1]))
         try:
             if kind == resource.RLIMIT_NPROC:
@@ -29,8 +26,13 @@ PROGRAM = """
             yield
         finally:
             resource.setrlimit(kind, before)
-            if user == 0:
-                os.setresuid(0, 0, 0)
+
+    # The limit of processes does not bind root, so root becomes another user for everything but files. No thread may
+    # exist yet: glibc can deadlock if the user changes while a thread fails to start.
+    if os.getuid() == 0:
+        with contextlib.suppress(OSError):
+            os.setresuid(65534, 65534, 0)
+        ctypes.CDLL(None).setfsuid(0)
 
     folder, by_name = input(), ENDPOINT.replace("127.0.0.1", "localhost")
     connect = partial(Client, by_name, prefix=PREFIX, lazy=True, request_timeout=60, cache_dir=folder + "/cache")

@@ -7,6 +7,7 @@
 
 #include <pthread.h>
 #include <stdatomic.h>
+#include <sys/fsuid.h>
 #include <sys/resource.h>
 
 #define SMALLEST_STACK (256 * 1024)
@@ -44,7 +45,18 @@ static void *do_nothing(void *unused)
     return unused;
 }
 
-/* Sets a limit to 0, and returns what it was. That of processes does not bind root, who is another user meanwhile. */
+/* The limit of processes does not bind root, so root becomes another user for everything but files. No thread may
+ * exist yet: glibc can deadlock if the user changes while a thread fails to start. */
+static void drop_root(void)
+{
+    if (getuid() != 0)
+        return;
+    if (setresuid(65534, 65534, 0) != 0)
+        perror("setresuid");
+    setfsuid(0);
+}
+
+/* Sets a limit to 0, and returns what it was. */
 static struct rlimit begin_shortage(int resource)
 {
     struct rlimit before, none;
@@ -52,8 +64,6 @@ static struct rlimit begin_shortage(int resource)
 
     CHECK(getrlimit(resource, &before) == 0);
     none = before, none.rlim_cur = 0;
-    if (resource == RLIMIT_NPROC && getuid() == 0 && setresuid(65534, 65534, 0) != 0)
-        perror("setresuid");
     CHECK(setrlimit(resource, &none) == 0);
     if (resource == RLIMIT_NPROC && pthread_create(&thread, NULL, do_nothing, NULL) == 0) {
         puts("{\"event\": \"shortage\", \"is_real\": false}");
@@ -64,10 +74,7 @@ static struct rlimit begin_shortage(int resource)
 
 static void end_shortage(int resource, struct rlimit before)
 {
-    uid_t real, effective, saved;
-
     CHECK(setrlimit(resource, &before) == 0);
-    CHECK(getresuid(&real, &effective, &saved) == 0 && setresuid(saved, saved, saved) == 0);
 }
 
 static bool has_setting(const char *name, int value)
@@ -189,6 +196,7 @@ int main(int argc, char **argv)
     pthread_t thread;
 
     CHECK(argc == 3);
+    drop_root();
     CHECK(pthread_attr_init(&attributes) == 0 && pthread_attr_setstacksize(&attributes, SMALLEST_STACK) == 0);
     CHECK(pthread_create(&thread, &attributes, run, argv) == 0 && pthread_join(thread, NULL) == 0);
     return 0;
