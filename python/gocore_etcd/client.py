@@ -100,6 +100,9 @@ class Client(
         Calls in flight in other threads, and later calls, raise ClosedError. If closing is interrupted, for instance by
         Ctrl-C, it continues in the background. Another call waits for it, and so does program exit.
 
+        The client's connections end too. One on which a TLS handshake or a request is under way ends after that, in
+        the background.
+
         Work in other threads and tasks is told to stop: ``is_held()`` is False and ``wait_lost()`` returns, but
         ``on_lost`` handlers do not run. If the work is that of ``run_as_leader``, or the ``with`` block of a lock, a
         leadership or a run, its lock is kept until it has ended, and so are the other locks with that TTL. This wait

@@ -3,12 +3,15 @@
 use std::ops::ControlFlow;
 use std::time::{Duration, Instant};
 
-use gocore_etcd_core::{Client, Descriptor, Error, ErrorKind, Op, Range, RegisterOptions, Txn};
+use gocore_etcd_core::{Client, ClientConfig, Descriptor, Error, ErrorKind, Op, Range, RegisterOptions, Txn};
+use gocore_etcd_tests::fixtures::{is_pending_for_a_while, keys, without_timers};
 use gocore_etcd_tests::{Proxy, Server, eventually};
+use tokio::io::AsyncReadExt;
+use tokio::net::TcpListener;
 use tokio::runtime::Handle;
 use tokio::time::timeout;
 
-use crate::fixtures::{WAIT_TIMEOUT, client, client_of};
+use crate::fixtures::{WAIT_TIMEOUT, client, client_of, connect_with};
 
 const TTL: Duration = Duration::from_secs(30);
 
@@ -96,9 +99,9 @@ async fn closing_leaves_no_task_behind() {
     let started = async || (alive() - before > 3 * PER_KIND).then_some(());
     eventually(WAIT_TIMEOUT, "sessions, locks and candidacies have tasks", started).await;
     client.close().await.expect("close");
-    // Connections close with the last handle. Tasks that have just ended may still be counted.
+    // Tasks that have just ended may still be counted.
     let few = async || (alive() - before < PER_KIND / 2).then_some(());
-    eventually(Duration::from_millis(100), "the connections' tasks alone are left", few).await;
+    eventually(Duration::from_millis(100), "the tasks have ended", few).await;
     drop((locks, candidacies, watches, observation, client));
     eventually(WAIT_TIMEOUT, "no task is left", async || (alive() <= before).then_some(())).await;
 }
@@ -111,8 +114,8 @@ async fn a_client_that_is_closed_or_dropped_closes_its_connections() {
     let ours = client([proxy.endpoint()]).await;
     drop(ours.lock("k", TTL).await.expect("lock"));
     ours.close().await.expect("close");
+    eventually(WAIT_TIMEOUT, "closed, although a handle is left", gone).await;
     drop(ours);
-    eventually(WAIT_TIMEOUT, "closed and dropped", gone).await;
 
     let ours = client([proxy.endpoint()]).await;
     let lock = ours.lock("k", TTL).await.expect("lock");
@@ -162,4 +165,52 @@ async fn close_within_keeps_its_timeout_while_etcd_is_unavailable() {
     let released = timeout(WAIT_TIMEOUT, lease.release()).await.expect("no task retries forever");
     assert_eq!(released.expect_err("it was not revoked").kind(), ErrorKind::DeadlineExceeded);
     server.thaw();
+}
+
+#[tokio::test]
+async fn a_close_that_gives_up_keeps_its_connections_until_it_has_released_everything() {
+    let server = Server::plain().await;
+    let proxy = Proxy::start(server.address());
+    let ours = client([proxy.endpoint()]).await;
+    let _lock = ours.lock("k", 100 * TTL).await.expect("lock");
+    proxy.hold_requests();
+    ours.close_within(Duration::from_millis(50)).await.expect_err("nothing could be released");
+    proxy.end_fault();
+    eventually(WAIT_TIMEOUT, "the connections end", async || (proxy.traffic().open == 0).then_some(())).await;
+    assert_eq!(keys(&server.client().await, "/").await, [""; 0]);
+}
+
+#[tokio::test]
+async fn close_neither_waits_for_a_tls_handshake_nor_cuts_it_off() {
+    let listener = TcpListener::bind("127.0.0.1:0").await.expect("a port");
+    let endpoint = format!("https://{}", listener.local_addr().expect("its address"));
+    without_timers(async {
+        let ours = connect_with(ClientConfig::new([endpoint]).lazy(true)).await;
+        let (mut connection, _) = listener.accept().await.expect("a connection");
+        connection.read_u8().await.expect("the handshake begins");
+        ours.close().await.expect("close");
+        assert!(is_pending_for_a_while(connection.read_to_end(&mut Vec::new())).await, "etcd would log a warning");
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn a_call_that_is_polled_only_after_close_does_not_mark_its_endpoint_as_down() {
+    gocore_etcd_tests::needs!(Linux);
+    // No connection is established, because the listener's queue is full.
+    let socket = tokio::net::TcpSocket::new_v4().expect("a socket");
+    socket.bind(([127, 0, 0, 1], 0).into()).expect("a port");
+    let (address, _listener) = (socket.local_addr().expect("its address"), socket.listen(0).expect("listen"));
+    let _queued = std::net::TcpStream::connect(address).expect("the only connection");
+    without_timers(async {
+        let ours = connect_with(ClientConfig::new([address.to_string()]).lazy(true)).await;
+        let kv = ours.kv();
+        let mut get = Box::pin(kv.get("/k"));
+        assert!(is_pending_for_a_while(&mut get).await);
+        let before = format!("{:?}", ours.status().endpoints);
+        ours.close().await.expect("close");
+        assert_closed(get.await.expect_err("closed"));
+        assert_eq!(format!("{:?}", ours.status().endpoints), before);
+    })
+    .await;
 }

@@ -7,7 +7,7 @@ use gocore_etcd_core::{Client, ClientConfig, TlsConfig};
 use gocore_etcd_tests::{Auth, Cluster, Pki, Server, ServerOptions, eventually};
 use tokio::time::timeout;
 
-use crate::fixtures::{WAIT_TIMEOUT, as_user, client, connect_with};
+use crate::fixtures::{WAIT_TIMEOUT, as_user, client, client_of, connect_with};
 
 /// Checks that the usual calls work.
 async fn assert_raw_calls_work(client: &Client, key: &str) {
@@ -79,4 +79,17 @@ async fn raw_fails_over_to_working_members_and_never_fails_for_a_dead_one() {
         assert_raw_calls_work(&client, "/k").await;
         cluster.proxy(0).end_fault();
     }
+}
+
+#[tokio::test]
+async fn raw_streams_and_calls_work_after_close() {
+    let server = Server::plain().await;
+    let (watcher, writer) = (client_of(&server).await, client_of(&server).await);
+    let mut watch = watcher.raw().watch("/k", None).await.expect("raw watch");
+    watch.message().await.expect("the watch is created");
+    watcher.close().await.expect("close");
+    writer.close().await.expect("close");
+    writer.raw().put("/k", "v", None).await.expect("the first use of `raw` comes after `close`");
+    let response = timeout(WAIT_TIMEOUT, watch.message()).await.expect("in time").expect("no error");
+    assert_eq!(response.expect("the stream continues").events().len(), 1);
 }

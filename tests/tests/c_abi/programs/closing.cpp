@@ -7,6 +7,8 @@
 #include <fstream>
 #include <thread>
 
+#include <sys/socket.h>
+
 enum class Way { close, close_async, destructor };
 
 static void test_closing_waits(etcd::Config config, const etcd::Client &other, Way way, bool dispatch)
@@ -61,6 +63,31 @@ static void test_work_that_outlasts_the_wait(const etcd::Client &client, const e
     may_end.add();
 }
 
+static int tcp_sockets()
+{
+    int count = 0;
+    for (int descriptor = 3; descriptor < 100; ++descriptor) {
+        sockaddr_storage address;
+        socklen_t size = sizeof address;
+        if (getsockname(descriptor, reinterpret_cast<sockaddr *>(&address), &size) == 0 && address.ss_family == AF_INET)
+            ++count;
+    }
+    return count;
+}
+
+// The log's subscription keeps the library's threads running, so it is not their end that closes the sockets.
+static void test_close_ends_the_connections(const etcd::Config &config)
+{
+    const int before = tcp_sockets();
+    for (int round = 0; round < 10; ++round) {
+        const auto client = etcd::Client::connect(config);
+        const auto lock = client.lock("sockets");
+        CHECK(tcp_sockets() > before);
+        client.close();
+        CHECK(tcp_sockets() == before);
+    }
+}
+
 static void pass_over_files(const etcd::Client &client)
 {
     etcd::ConfigManagerSettings settings;
@@ -85,6 +112,7 @@ int main(int, char **argv)
                 warnings.add(std::string(record.message));
     });
     auto config = config_of(argv);
+    test_close_ends_the_connections(config);
     const auto other = etcd::Client::connect(config);
     for (const Way way : {Way::close, Way::close_async, Way::destructor})
         for (const bool dispatch : {false, true})
