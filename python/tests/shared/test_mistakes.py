@@ -1,11 +1,13 @@
 """Mistakes that look right get one warning that says what to write instead. Their results do not change."""
 
+import asyncio
 import dataclasses
 import pickle
+from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
-from gocore_etcd import Compare, Op, TxnResult, UnavailableError
+from gocore_etcd import Compare, Op, TxnResult, UnavailableError, WrongContextError
 from support.async_adapter import each_api
 from support.helpers import reserved_port
 
@@ -130,3 +132,13 @@ def test_a_guard_among_the_conditions_names_its_argument(etcd_client):
         for guard in (lock.guard(), lock, leadership.guard(), leadership):
             with pytest.raises(TypeError, match=r"when\[0\] must be Compare.*guard="):
                 etcd_client.kv.txn([guard])
+
+
+def test_the_refusal_in_an_event_loop_names_a_way_that_needs_no_await(client):
+    async def import_in_a_loop():
+        with pytest.raises(WrongContextError, match=r"ThreadPoolExecutor\(\).submit\(function\).result\(\)"):
+            client.services()
+        with ThreadPoolExecutor() as pool:
+            return pool.submit(client.services).result()
+
+    assert asyncio.run(import_in_a_loop()) == []
