@@ -120,6 +120,13 @@ COMMAND_ERROR = subprocess.CalledProcessError(3, ["ping", "-a", "s3cret"])
     ("result", "reason"),
     [
         (RuntimeError(f"redis: {COMMAND_ERROR}"), "redis: Command '***' returned non-zero exit status 3"),
+        # The wording of Python 3.15.
+        (RuntimeError("Command ['ping', 's3cret'] returned non-zero exit status 3."), "Command '***' returned"),
+        (RuntimeError("Command \"ping 's3cret'\" returned non-zero exit status 3."), "Command '***' returned"),
+        (RuntimeError("Command ['ping', 's3cret'] died with <Signals.SIGKILL: 9>."), "Command '***' died with"),
+        (subprocess.CalledProcessError(-9, ["ping", "s3cret"]), "Command '***' died with"),
+        (subprocess.CalledProcessError(-999, ["ping", "s3cret"]), "Command '***' died with"),
+        (subprocess.TimeoutExpired(["ping", "s3cret"], 1), "Command '***' timed out"),
         (RuntimeError(repr(COMMAND_ERROR)), "RuntimeError: CalledProcessError(***"),
         (FileNotFoundError(2, "No such file", "ping -a s3cret"), "No such file: 'ping ***'"),
         (ExceptionGroup("tasks", [ConnectionError("refused")]), "ConnectionError: refused"),
