@@ -137,7 +137,7 @@ settings.start_watch()
 
 
 REPORTING = """
-import os, signal, sys
+import atexit, os, signal, sys
 from gocore_etcd import Client, config
 client = Client(sys.argv[1], prefix=sys.argv[2])
 settings = config.Manager("app", {"port": 1}, source=client.config_source("app"), report=True)
@@ -172,10 +172,19 @@ def run_reporting(endpoint, other_client, tmp_path):
         ("1 / 0", False),
         ("with client: 1 / 0", False),
         ("try: 1 / 0\nfinally: settings.stop_watch()", False),
+        ("atexit.register(client.close)", True),
+        ("atexit.register(client.close)\n1 / 0", False),
+        ("atexit.register(settings.stop_watch)\n1 / 0", False),
+        # Like pytest and uWSGI, this records an exception as the last one, and goes on.
+        ("atexit.register(client.close)\nimport code\ncode.InteractiveInterpreter().runsource('1 / 0')", True),
     ],
 )
 def test_a_report_is_marked_as_ended_unless_an_exception_ends_the_program(run_reporting, code, ended):
     assert run_reporting(code)[0]["ended"] is ended
+
+
+def test_the_crash_of_a_module_is_no_orderly_end_if_atexit_closes_the_client(run_reporting):
+    assert run_reporting("atexit.register(client.close)\n1 / 0", ["-m", "shop"])[0]["ended"] is False
 
 
 UNTIL_THE_REPORT_IS_GONE = """
