@@ -206,6 +206,7 @@ BYSTANDERS = {
     "watch": ("succeeded", lambda client: partial(list, client.kv.watch("k"))),
     "observe": ("succeeded", lambda client: partial(list, client.observe("taken"))),
     "campaign": ("succeeded", lambda client: partial(client.campaign, "taken", "me")),
+    "campaign once": ("succeeded", lambda client: partial(client.campaign, "taken", "me", timeout=0)),
     "run_as_leader": ("succeeded", lambda client: client.run_as_leader("taken", "me")(lambda _: None)),
     "resign": ("succeeded", lambda client: client.campaign("free", "me").resign),
     "unlock": ("interrupted", lambda client: client.lock("free").unlock),
