@@ -28,6 +28,9 @@ signal.signal(signal.SIGINT, signal.default_int_handler)
 VERSION_LOGGER = "gocore_etcd.transport.server_version"
 logging.getLogger(VERSION_LOGGER).setLevel(logging.ERROR)
 
+# These need servers that `cargo xtask test --all --test python hosts` installs.
+collect_ignore = ["hosts"]
+
 WAIT_TIMEOUT = 60.0
 """How long something immediate may take while the machine is busy with other tests, in seconds."""
 

@@ -84,10 +84,15 @@ def reserved_port():
 
 def doc_code_block(page, title):
     """Return the first code block of a section of a page below docs/."""
+    return doc_code_blocks(page, title)[0]
+
+
+def doc_code_blocks(page, title):
+    """Return the code blocks of a section of a page below docs/."""
     pages = Path(__file__).parents[3] / "docs"
     section = re.split(r"^## ", (pages / page).read_text(), flags=re.MULTILINE)
     (found,) = (text for text in section if text.startswith(f"{title}\n"))
-    return found.split("\n```")[1].split("\n", 1)[1] + "\n"
+    return [block.split("\n", 1)[1] + "\n" for block in found.split("\n```")[1::2]]
 
 
 class Proxy:

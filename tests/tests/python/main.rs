@@ -1,5 +1,6 @@
 //! Tests the Python package with a real etcd: the wheel in its own environment, never the source tree.
 
+mod hosts;
 mod package;
 mod readme;
 
@@ -15,9 +16,13 @@ const PROCESSES: &str = "4";
 
 /// Runs pytest over the package's tests. `place` follows the name of each skipped test in the report.
 fn pytest(python: &Python, place: &str) {
+    pytest_in("python/tests", python.command(), place);
+}
+
+/// As [`pytest`], for one folder of the workspace. The command starts Python.
+fn pytest_in(folder: &str, mut pytest: Command, place: &str) {
     let dir = tempfile::tempdir().expect("a directory");
-    let tests = Path::new(env!("CARGO_MANIFEST_DIR")).join("../python/tests");
-    let mut pytest = python.command();
+    let tests = Path::new(env!("CARGO_MANIFEST_DIR")).join("..").join(folder);
     pytest
         .current_dir(dir.path())
         .args(["-m", "pytest", "--color=no", "-rfEs", "--no-fold-skipped", "-n", PROCESSES])
