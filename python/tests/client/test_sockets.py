@@ -4,15 +4,19 @@
 def test_no_socket_is_open_when_close_has_returned(script):
     code, out, err = script.run(
         """
-        import asyncio, contextlib, socket
+        import asyncio, socket
         from gocore_etcd import Client, aio
 
+        def is_tcp(descriptor):
+            try:
+                borrowed = socket.socket(fileno=descriptor)
+            except OSError:
+                return False
+            borrowed.detach()
+            return borrowed.family == socket.AF_INET
+
         def tcp_sockets():
-            count = 0
-            for descriptor in range(3, 100):
-                with contextlib.suppress(OSError), socket.fromfd(descriptor, socket.AF_INET, 0) as copy:
-                    count += isinstance(copy.getsockname(), tuple)
-            return count
+            return sum(map(is_tcp, range(3, 100)))
 
         async def with_asyncio():
             async with aio.Client(ENDPOINT, prefix=PREFIX) as client, client.lock("k"):
