@@ -38,6 +38,9 @@ def check_scenario(host, etcd, etcd_client, until):
     def keys(prefix):
         return {kv.key.decode().removeprefix(prefix) for kv in etcd_client.kv.list(Range.prefix(prefix)).kvs}
 
+    def leases():
+        return {lease["ID"] for lease in post(etcd.endpoint, "/v3/lease/leases").get("leases", [])}
+
     def check_scenario(stop=host.stop):
         until(lambda: len(operator.discover("shop")) == WORKERS, "the registrations")
         workers = [instance.id for instance in operator.discover("shop")]
@@ -48,9 +51,10 @@ def check_scenario(host, etcd, etcd_client, until):
         operator.close()
         stop()
         assert {key for key in keys("/go-core/") if not key.startswith("config/")} == set()
-        assert post(etcd.endpoint, "/v3/lease/leases").get("leases", []) == []
+        assert leases() <= leases_of_earlier_tests
         assert "Traceback" not in host.output()
 
+    leases_of_earlier_tests = leases()
     host.write("scenario.py", Path(__file__).with_name("scenario.py").read_text())
     with Client(etcd.endpoint) as operator:
         _taken = operator.lock("taken")
