@@ -170,6 +170,8 @@ async fn a_file_is_not_read_for_a_second_while_its_writer_has_it_open() {
     let started = Instant::now();
     let mut writer = fs::File::create(watched.path("etc/app.yaml")).expect("opened");
     writer.write_all(b"port: 2\n").expect("written");
+    let mode = writer.metadata().expect("its mode").permissions();
+    writer.set_permissions(mode).expect("a change of the mode, which does not end the wait");
     watched.expect_port(2).await;
     assert!(started.elapsed() >= Duration::from_secs(1));
 }
