@@ -25,8 +25,15 @@ fn capabilities() -> Vec<Row> {
     table::rows(&read(&workspace_path("tests/tests/parity/names.md")), "capability")
 }
 
-/// The names that asyncio takes from the blocking package, because they never wait.
-const SHARED_WITH_ASYNCIO: [&str; 4] = ["Guard", "Range.next_page", "Subscription", "Subscription.cancel"];
+/// The names that asyncio takes from the blocking package.
+const SHARED_WITH_ASYNCIO: [&str; 6] = [
+    "Guard",
+    "Range.next_page",
+    "Subscription",
+    "Subscription.cancel",
+    "Subscription.cancel_wait",
+    "Subscription.cancel_wait_async",
+];
 
 /// The features that have a different form in each language.
 fn language_specific() -> Vec<Row> {
