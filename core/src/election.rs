@@ -134,7 +134,7 @@ impl Client {
     }
 
     /// Checks the name of an election and returns its full key, for calls that only read.
-    fn checked_election_key(&self, op: &'static str, key: &str) -> Result<String> {
+    pub(crate) fn checked_election_key(&self, op: &'static str, key: &str) -> Result<String> {
         let key = keyspace::check_name(op, "key", key)?;
         self.check_open(op)?;
         Ok(self.keyspace().election_key(key))
@@ -173,7 +173,7 @@ impl Candidate {
 }
 
 /// Checks an identity. NUL is refused because C reads identities as NUL-terminated strings.
-fn check_identity(op: &'static str, identity: &str) -> Result<()> {
+pub(crate) fn check_identity(op: &'static str, identity: &str) -> Result<()> {
     let wrong = |why: String| Err(Error::invalid(op, "identity", why));
     if identity.chars().all(char::is_whitespace) {
         return wrong("must not be empty or blank".to_owned());

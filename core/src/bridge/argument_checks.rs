@@ -8,7 +8,7 @@ use crate::base::descriptor::Descriptor;
 use crate::base::error::Result;
 use crate::client::Client;
 use crate::discovery::Instances;
-use crate::election::Leadership;
+use crate::election::{self, Leader, Leadership};
 use crate::kv::{Kv, Publication, PublishOptions};
 use crate::protocol::kv_client::{self, Range, Txn};
 use crate::registry::{DescriptorUpdate, HealthCheck, RegisterOptions, Registration};
@@ -45,6 +45,27 @@ pub fn check_key(op: &'static str, key: &[u8]) -> Result<()> {
 /// InvalidArgument.
 pub fn check_lease(op: &'static str, lease: i64) -> Result<()> {
     kv_client::check_lease(op, lease)
+}
+
+/// Checks that a candidate's identity is valid.
+///
+/// # Errors
+/// InvalidArgument.
+pub fn check_identity(op: &'static str, identity: &str) -> Result<()> {
+    election::check_identity(op, identity)
+}
+
+/// [`Client::leader`]. Arguments are checked now; the future does the rest.
+///
+/// # Errors
+/// InvalidArgument, Closed.
+pub fn checked_leader(
+    client: &Client,
+    key: &str,
+) -> Result<impl Future<Output = Result<Option<Leader>>> + Send + 'static + use<>> {
+    let op = "election.leader";
+    let (election, client) = (client.checked_election_key(op, key)?, client.clone());
+    Ok(async move { client.leader_of(op, &election).await })
 }
 
 /// [`Client::campaign`]. Arguments are checked now; the future does the rest.

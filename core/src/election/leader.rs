@@ -63,7 +63,7 @@ impl Client {
     }
 
     /// [`Client::leader`] for the full key of an election.
-    pub(super) async fn leader_of(&self, op: &'static str, election: &str) -> Result<Option<Leader>> {
+    pub(crate) async fn leader_of(&self, op: &'static str, election: &str) -> Result<Option<Leader>> {
         let owner = self.contender_queue().owner(op, election, self.kv_client().deadline()).await?;
         owner.map(|owner| Leader::read(op, owner)).transpose()
     }

@@ -25,12 +25,19 @@ pub(crate) fn async_call<T>(
     if client.closing.is_cancelled() {
         return Err(new_error(ErrorKind::Closed, op, "the client is closed"));
     }
-    Ok(AsyncCall {
-        owner: client,
-        timeout_and_cancel: (Timeout::Never, CancelToken::new()),
-        key: String::new(),
-        writes: false,
-        work,
-        convert: |value, _| value,
-    })
+    Ok(AsyncCall::of_request(client, work))
+}
+
+impl<T> AsyncCall<ClientShared, Request<T>, NoConversion<T>> {
+    /// As [`async_call`], but the request itself reports that the client is closed.
+    pub(crate) fn of_request(client: Arc<ClientShared>, work: Request<T>) -> Self {
+        Self {
+            owner: client,
+            timeout_and_cancel: (Timeout::Never, CancelToken::new()),
+            key: String::new(),
+            writes: false,
+            work,
+            convert: |value, _| value,
+        }
+    }
 }

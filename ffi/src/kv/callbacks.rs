@@ -38,8 +38,8 @@ pub type gocore_etcd_kv_list_callback = Option<
     ),
 >;
 
-/// Receives the result of gocore_etcd_kv_put_async. With GOCORE_ETCD_STATUS_OK `revision` is that of the write and
-/// `err` is NULL. Otherwise the callback owns `err` and must free it.
+/// Receives the result of gocore_etcd_kv_put_async, or of the put of a lock or leadership. With GOCORE_ETCD_STATUS_OK
+/// `revision` is that of the write and `err` is NULL. Otherwise the callback owns `err` and must free it.
 pub type gocore_etcd_kv_put_callback = Option<
     extern "C" fn(user_data: *mut c_void, status: gocore_etcd_status, revision: i64, err: *mut gocore_etcd_error),
 >;
