@@ -10,7 +10,6 @@
 
 #include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
 
 /* Prints the error and frees it. */
 static int failed(gocore_etcd_error *err)
@@ -20,23 +19,38 @@ static int failed(gocore_etcd_error *err)
     return EXIT_FAILURE;
 }
 
-/* Refuses a configuration and says why. A program with a JSON library would parse `json` here. */
+/* Refuses a configuration and says why. */
 static bool validate(void *user_data, const char *json, char *why, size_t why_len)
 {
+    gocore_etcd_config_snapshot *settings = gocore_etcd_config_snapshot_received();
+    gocore_etcd_status status;
+    gocore_etcd_error *err;
+    int64_t port;
+
     (void)user_data;
-    if (strstr(json, "\"port\":0") == NULL)
-        return true;
-    snprintf(why, why_len, "port: must not be 0");
-    return false;
+    (void)json;
+    status = gocore_etcd_config_snapshot_get_int(settings, "port", &port, &err);
+    if (status != GOCORE_ETCD_STATUS_OK)
+        snprintf(why, why_len, "%s", gocore_etcd_error_message(err));
+    else if (port == 0)
+        snprintf(why, why_len, "port: must not be 0");
+    gocore_etcd_error_free(err);
+    gocore_etcd_config_snapshot_free(settings);
+    return status == GOCORE_ETCD_STATUS_OK && port != 0;
 }
 
 /* The callbacks run in gocore_etcd_client_dispatch, on the thread that calls it. */
 static void on_change(void *user_data, const char *old_json, const char *new_json)
 {
+    gocore_etcd_config_snapshot *settings = gocore_etcd_config_snapshot_received();
     bool *should_exit = user_data;
+    gocore_etcd_error *err;
+
     printf("%s is now %s\n", old_json, new_json);
     fflush(stdout);
-    *should_exit = strstr(new_json, "\"end\":true") != NULL;
+    if (gocore_etcd_config_snapshot_get_bool(settings, "end", should_exit, &err) != GOCORE_ETCD_STATUS_OK)
+        failed(err);
+    gocore_etcd_config_snapshot_free(settings);
 }
 
 static void on_error(void *user_data, const gocore_etcd_error *problem)

@@ -30,16 +30,15 @@ try {
     settings.defaults = R"({"host": "localhost", "port": 8080, "end": false})";
     settings.strict = true; // refuses values of another type than their default
     settings.report = true; // for `gocore-etcd config status billing`
-    // A program with a JSON library would parse `json` here.
-    settings.validate = [](std::string_view json) {
-        return json.find("\"port\":0") == std::string_view::npos ? "" : "port: must not be 0";
+    settings.validate = [](std::string_view /* json */) {
+        return etcd::ConfigSnapshot::received().get<int>("port") != 0 ? "" : "port: must not be 0";
     };
     auto manager = etcd::ConfigManager::create(settings);
 
     bool is_over = false;
     const auto changes = manager.on_change([&](std::string_view old_json, std::string_view new_json) {
         std::cout << old_json << " is now " << new_json << std::endl;
-        is_over = new_json.find("\"end\":true") != std::string_view::npos;
+        is_over = etcd::ConfigSnapshot::received().get<bool>("end");
     });
     const auto errors = manager.on_error([](const etcd::Error &problem) {
         std::cout << "nothing changes: " << problem.what() << std::endl;

@@ -34,7 +34,7 @@ struct GOCORE_ETCD_ABI_TAG ConfigManagerSettings {
     bool save_defaults = true;
     /// Returns why a configuration must not be applied, or an empty string to accept it. An exception refuses it too.
     /// It runs on the thread that reads or writes the configuration, and for the watch on the thread that runs
-    /// handlers, so it may run on several threads at once.
+    /// handlers, so it may run on several threads at once. ConfigSnapshot::received has typed getters for its values.
     std::function<std::string(std::string_view json)> validate = {};
     /// Whether the defaults act as a schema. Then a value of another type than its default, such as "80a" for 80, is
     /// refused instead of logged, and write and update keep stored values that the defaults have no field for.

@@ -128,10 +128,8 @@ public:
     bool put_async(std::string_view key, std::string_view value, const PutOptions &options, Handler &&handler,
                    Error &error) const noexcept
     {
-        const gocore_etcd_put_options c_options = detail::to_c(options);
-        return detail::call_async_with_number<int64_t>(std::forward<Handler>(handler), error, [&](auto... callback) {
-            return gocore_etcd_kv_put_async(client_, key.data(), key.size(), value.data(), value.size(), &c_options,
-                                            options.timeout.for_request(), callback..., detail::ErrorOut(error));
+        return detail::put_async(key, value, options, std::forward<Handler>(handler), error, [&](auto... args) {
+            return gocore_etcd_kv_put_async(client_, args..., detail::ErrorOut(error));
         });
     }
     /// Deletes a key or a range. Returns the number of deleted keys.

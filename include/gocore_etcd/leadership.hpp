@@ -47,9 +47,20 @@ public:
     /// takes at most the client's request timeout.
     bool proclaim(const std::string &identity, Timeout timeout, Error &error) const noexcept
     {
-        const char *text = detail::c_string(identity, "invalid argument: identity: must not contain NUL", error);
+        const char *text = c_identity(identity, error);
         return text != nullptr && gocore_etcd_leadership_proclaim(handle_.get(), text, timeout.for_request(),
                                                                   detail::ErrorOut(error)) == GOCORE_ETCD_STATUS_OK;
+    }
+    /// As proclaim, without blocking. `handler(Error)` runs exactly once with the result, possibly before this returns.
+    /// False on an error; then the handler never runs. Proclamations are applied in the order of the calls.
+    template <typename Handler>
+    bool proclaim_async(const std::string &identity, Timeout timeout, Handler &&handler, Error &error) const noexcept
+    {
+        const char *text = c_identity(identity, error);
+        return text != nullptr && detail::call_async(std::forward<Handler>(handler), error, [&](auto... callback) {
+            return gocore_etcd_leadership_proclaim_async(handle_.get(), text, timeout.for_request(), callback...,
+                                                         detail::ErrorOut(error));
+        });
     }
     /// Releases the leadership. False on an error. It takes at most the client's request timeout.
     bool resign(Timeout timeout, Error &error) const noexcept
@@ -71,6 +82,17 @@ public:
     {
         return detail::put(key, value, options, [&](auto... args) {
             gocore_etcd_leadership_put(handle_.get(), args..., detail::ErrorOut(error));
+        });
+    }
+    /// As put, without blocking. `handler(int64_t revision, Error)` runs exactly once with the result, possibly before
+    /// this returns. False on an error; then the handler never runs. Writes that are in flight at the same time may be
+    /// applied in any order, and one fails with LOST if you resign meanwhile.
+    template <typename Handler>
+    bool put_async(std::string_view key, std::string_view value, const PutOptions &options, Handler &&handler,
+                   Error &error) const noexcept
+    {
+        return detail::put_async(key, value, options, std::forward<Handler>(handler), error, [&](auto... args) {
+            return gocore_etcd_leadership_put_async(handle_.get(), args..., detail::ErrorOut(error));
         });
     }
     /// Returns the current leader of this election, which may be this or another candidate. It also works after the
@@ -108,6 +130,12 @@ public:
     {
         detail::or_throw([&](Error &error) { return proclaim(identity, timeout, error); });
     }
+    template <typename Handler>
+    void proclaim_async(const std::string &identity, Timeout timeout, Handler &&handler) const
+    {
+        detail::or_throw(
+            [&](Error &error) { return proclaim_async(identity, timeout, std::forward<Handler>(handler), error); });
+    }
     void resign(Timeout timeout = {}) const
     {
         detail::or_throw([&](Error &error) { return resign(timeout, error); });
@@ -119,6 +147,12 @@ public:
     int64_t put(std::string_view key, std::string_view value, const PutOptions &options = {}) const
     {
         return detail::or_throw([&](Error &error) { return put(key, value, options, error); });
+    }
+    template <typename Handler>
+    void put_async(std::string_view key, std::string_view value, const PutOptions &options, Handler &&handler) const
+    {
+        detail::or_throw(
+            [&](Error &error) { return put_async(key, value, options, std::forward<Handler>(handler), error); });
     }
     std::optional<Leader> leader(Timeout timeout = {}) const
     {
@@ -132,6 +166,11 @@ public:
 
 private:
     friend class detail::BorrowedLeadership;
+
+    static const char *c_identity(const std::string &identity, Error &error) noexcept
+    {
+        return detail::c_string(identity, "invalid argument: identity: must not contain NUL", error);
+    }
 };
 
 GOCORE_ETCD_END

@@ -2,7 +2,7 @@
 #ifndef GOCORE_ETCD_PUT_HPP
 #define GOCORE_ETCD_PUT_HPP
 
-#include "error.hpp"
+#include "subscription.hpp"
 
 #if __cplusplus >= 201703L
 GOCORE_ETCD_BEGIN
@@ -32,6 +32,18 @@ int64_t put(std::string_view key, std::string_view value, const PutOptions &opti
     int64_t revision = 0;
     write(key.data(), key.size(), value.data(), value.size(), &c_options, options.timeout.for_request(), &revision);
     return revision;
+}
+
+/// As put, without blocking. `start` gets the callback and its data in place of `revision`. False on an error.
+template <typename Handler, typename Start>
+bool put_async(std::string_view key, std::string_view value, const PutOptions &options, Handler &&handler, Error &error,
+               Start &&start) noexcept
+{
+    const gocore_etcd_put_options c_options = to_c(options);
+    return call_async_with_number<int64_t>(std::forward<Handler>(handler), error, [&](auto... callback) {
+        return start(key.data(), key.size(), value.data(), value.size(), &c_options, options.timeout.for_request(),
+                     callback...);
+    });
 }
 
 } // namespace detail

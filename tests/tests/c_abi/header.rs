@@ -207,3 +207,32 @@ fn the_programs_of_the_tests_load_the_built_library_and_not_an_installed_one() {
     program.env("LD_LIBRARY_PATH", installed.path());
     run_successfully(program);
 }
+
+#[test]
+fn the_macros_of_the_version_agree_with_the_library() {
+    let code = r#"
+        #include <gocore_etcd.h>
+        #include <stdio.h>
+        #include <string.h>
+        #define V(part) GOCORE_ETCD_VERSION_##part
+        #if V(NUMBER) == 0 || V(NUMBER) != V(MAJOR) * 10000 + V(MINOR) * 100 + V(PATCH)
+        #error the number differs from its parts
+        #endif
+        int main(void)
+        {
+            char text[32];
+            snprintf(text, sizeof text, "%d.%d.%d", V(MAJOR), V(MINOR), V(PATCH));
+            return strcmp(text, gocore_etcd_version()) != 0;
+        }
+    "#;
+    run_successfully(Command::new(compile(&write_source("version.c", code).to_string_lossy())));
+}
+
+#[test]
+fn the_table_of_contents_lists_the_sections_in_their_order() {
+    let header = header();
+    let contents = header.split_once("/* CONTENTS").and_then(|(_, rest)| rest.split_once("*/")).expect("a table").0;
+    let listed: Vec<_> = contents.lines().filter_map(|line| line.strip_prefix(" *   ")).map(str::trim).collect();
+    let titles: Vec<_> = header.split("==\n * ").skip(1).filter_map(|section| section.lines().next()).collect();
+    assert_eq!(listed, titles);
+}

@@ -152,6 +152,8 @@ pub(crate) fn memory_checked_programs() -> Vec<&'static str> {
             "config_history.cpp",
             "config_manager.cpp",
             "settings.cpp",
+            "owner_async.cpp",
+            "received.cpp",
             "no_exceptions.cpp",
         ]);
     }
@@ -218,6 +220,30 @@ async fn the_result_of_a_job_waits_for_as_long_as_the_caller_says() {
     proxy.end_fault();
     program.send(&json!({})).expect("it runs");
     assert!(program.wait(TIMEOUT).await.success(), "{}", program.last_lines());
+}
+
+#[tokio::test]
+async fn an_owner_writes_without_blocking_with_the_guards_and_errors_of_the_blocking_calls() {
+    const TIMEOUT: Duration = Duration::from_secs(120);
+    needs!(Cplusplus);
+    let server = Server::plain().await;
+    let mut program = Agent::spawn(compile("owner_async.cpp"), [server.endpoint(), "freeze".to_owned()]);
+    program.expect("prepared", TIMEOUT).await;
+    server.freeze();
+    program.send(&json!({})).expect("it runs");
+    program.expect("timed out", TIMEOUT).await;
+    server.thaw();
+    assert!(program.wait(TIMEOUT).await.success(), "{}", program.last_lines());
+}
+
+#[tokio::test]
+async fn callbacks_read_the_values_that_the_program_reads() {
+    run_cplusplus_program("received.cpp").await;
+}
+
+#[tokio::test]
+async fn a_long_wait_for_a_callback_logs_one_warning() {
+    run_cplusplus_program("long_wait.cpp").await;
 }
 
 #[tokio::test]

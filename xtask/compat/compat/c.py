@@ -39,6 +39,8 @@ class _Header:
                     self.names[item.spelling] = ""
                 case CursorKind.ENUM_DECL:
                     self.names |= {each.spelling: str(each.enum_value) for each in item.get_children()}
+                case CursorKind.MACRO_DEFINITION if item.spelling.startswith("GOCORE_ETCD_VERSION_"):
+                    self.names[item.spelling] = ""  # each release has another value
                 case CursorKind.MACRO_DEFINITION:
                     value = "".join(token.spelling for token in list(item.get_tokens())[1:])
                     # Zeros at the end of an initializer change nothing.

@@ -1,12 +1,15 @@
 //! `cargo xtask header`: writes the C headers in `include/` and `ffi/abi/symbols.txt` from the sources of `ffi/`.
 //!
-//! cbindgen converts types and functions to C. This module adds the introduction at the top, arranges the items in one
-//! section per file in the order of `ffi/sections.txt`, puts the handles first, and adds the `_INIT` macros.
+//! cbindgen converts types and functions to C. This module adds the introduction and the contents at the top, arranges
+//! the items in one section per file in the order of `ffi/sections.txt`, puts the handles first, and adds the `_INIT`
+//! macros and those of the version.
 
 mod cdef;
+mod contents;
 mod item;
 mod labels;
 mod symbols;
+mod version;
 
 use std::fs;
 use std::path::Path;
@@ -21,6 +24,8 @@ use self::item::{Item, Kind};
 const HEADER: &str = "include/gocore_etcd.h";
 const CDEF_HEADER: &str = "include/gocore_etcd_cdef.h";
 const SYMBOLS: &str = "ffi/abi/symbols.txt";
+/// The title of the first section.
+const HANDLES: &str = "Handles";
 
 /// Writes include/gocore_etcd.h, include/gocore_etcd_cdef.h and ffi/abi/symbols.txt from the sources.
 #[derive(Parser)]
@@ -114,8 +119,9 @@ fn generate() -> Result<String> {
     let items = item::split(&String::from_utf8(text)?);
 
     let introduction = fs::read_to_string(root.join("ffi/header.txt")).context("ffi/header.txt")?;
-    let mut header = format!("{}\n{PREAMBLE}", item::comment(&introduction));
-    header.push_str(&heading("Handles", "What a program holds; each is freed by the function of its name."));
+    let contents = contents::table([HANDLES].into_iter().chain(sections.iter().map(|section| &*section.title)));
+    let mut header = format!("{}\n\n{}\n{PREAMBLE}", item::comment(&introduction), item::comment(&contents));
+    header.push_str(&heading(HANDLES, "What a program holds; each is freed by the function of its name."));
     for item in items.iter().filter(|item| item.kind == Kind::Handle) {
         header.push_str(&item.text());
     }
@@ -125,6 +131,9 @@ fn generate() -> Result<String> {
             items.iter().filter(|item| item.kind != Kind::Handle && section.defines(&item.name)).collect();
         placed += section_items.len();
         header.push_str(&heading(&section.title, &section.intro));
+        if section.defines("gocore_etcd_version") {
+            header.push_str(&version::macros()?);
+        }
         for kind in [Kind::Constant, Kind::Type, Kind::Function] {
             for item in section_items.iter().filter(|item| item.kind == kind) {
                 header.push_str(&item.text());
