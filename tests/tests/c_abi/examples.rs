@@ -21,7 +21,7 @@ fn start(example: &str, server: &Server) -> Agent {
 }
 
 /// The next line that a program prints. None at the program's end.
-async fn line(program: &mut Agent) -> Option<String> {
+pub(crate) async fn line(program: &mut Agent) -> Option<String> {
     let event = tokio::time::timeout(WAIT_TIMEOUT, program.next()).await.expect("a line, or the end")?;
     Some(event.body.as_str().expect("plain text").to_owned())
 }

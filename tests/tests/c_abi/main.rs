@@ -13,6 +13,7 @@ mod fixtures;
 mod formats;
 mod header;
 mod install;
+mod libuv;
 mod misuse;
 mod parse;
 mod programs;
