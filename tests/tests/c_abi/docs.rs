@@ -1,5 +1,8 @@
 //! The header documents each function's ownership, threads, errors and first version, as its declaration requires.
 
+use std::collections::BTreeSet;
+
+use crate::fixtures::root;
 use crate::header::header;
 use crate::parse::{Function, Header, TypedName};
 
@@ -100,4 +103,28 @@ fn ownership_threads_and_errors_each_begin_a_line() {
             assert!(text.rfind(label).is_none_or(|at| at == 0), "{line}");
         }
     }
+}
+
+#[test]
+fn each_call_that_waits_has_an_async_form_or_the_manual_says_what_replaces_it() {
+    let header = Header::new(header());
+    let waits = |function: &&Function| {
+        let threads = required_section(function, "Threads");
+        threads.contains("blocks") || threads.contains("never waits, except")
+    };
+    let waiting = header.functions.iter().filter(waits).map(|function| function.name.clone());
+    let without_form: BTreeSet<_> = waiting.filter(|name| !header.has_function(&format!("{name}_async"))).collect();
+
+    let page = std::fs::read_to_string(root().join("docs/c-and-cpp.md")).expect("the page");
+    let table = page.split_once("| blocking call | in an event loop |\n|---|---|\n").expect("the table").1;
+    let names = |cell: &str| -> Vec<_> {
+        cell.split('`').filter_map(|code| code.strip_prefix('…')).map(|name| format!("gocore_etcd{name}")).collect()
+    };
+    let mut listed = BTreeSet::new();
+    for row in table.lines().take_while(|line| line.starts_with('|')) {
+        let (calls, replacement) = row.split_once(" | ").expect("two cells");
+        listed.extend(names(calls));
+        assert!(names(replacement).iter().all(|name| header.has_function(name)), "{row}");
+    }
+    assert_eq!(listed, without_form);
 }

@@ -8,12 +8,12 @@ use std::{env, fs};
 use gocore_etcd_core::Descriptor;
 use gocore_etcd_release::dev_build::DevBuild;
 use gocore_etcd_tests::fixtures::{WAIT_TIMEOUT, client_of};
-use gocore_etcd_tests::{Server, documents};
+use gocore_etcd_tests::{Server, documents, needs};
 use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader, Lines};
 use tokio::process::{Child, ChildStdout, Command};
 use tokio::time::timeout;
 
-use crate::fixtures::{compile, write_source};
+use crate::fixtures::{compile, compile_with, run, write_source};
 
 /// The text of the page's blocks in this language that have one of these words.
 fn blocks_with(language: &str, words: &[&str]) -> String {
@@ -89,16 +89,25 @@ async fn the_documented_watches_print_each_change_and_their_errors() {
 
     fs::write(dir.path().join("billing.yaml"), "port: 1").expect("written");
     example.press_enter().await;
-    example.assert_prints(r#"{"port":8080} is now {"port":1}"#).await;
+    example.assert_prints("the port was 8080, and is now 1").await;
     run_in_shell(&blocks_with("sh", &["gocore-etcd config set"]), &server).await;
-    example.assert_prints(r#"{"port":1} is now {"port":9090}"#).await;
+    example.assert_prints("the port was 1, and is now 9090").await;
     // Refused, so the next line is that of the `unset`.
     run_in_shell("gocore-etcd config set billing port 80a", &server).await;
     run_in_shell(&blocks_with("sh", &["gocore-etcd config unset"]), &server).await;
-    example.assert_prints(r#"{"port":9090} is now {"port":1}"#).await;
+    example.assert_prints("the port was 9090, and is now 1").await;
     example.assert_ends().await;
 
     let without_client = program().replace("(client, stdout)", "(NULL, stdout)");
     let errors = Example::start("failing_watches.c", &without_client, &server, dir.path()).assert_ends().await;
     assert_eq!(errors.matches("invalid argument").count(), 3, "{errors}");
+}
+
+#[tokio::test]
+async fn the_documented_owner_of_a_watch_can_be_destroyed_inside_another_handler() {
+    needs!(Cplusplus, Sanitizer("address"));
+    let code = blocks_with("cpp", &["struct Backend"]) + "#include \"destroyed_in_handler.hpp\"\n";
+    let program = compile_with(&write_source("backend.cpp", &code).to_string_lossy(), &["-fsanitize=address"]);
+    let server = Server::plain().await;
+    run(program, vec![server.endpoint()]).await;
 }
