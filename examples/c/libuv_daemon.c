@@ -1,5 +1,5 @@
 /* A daemon on libuv. It registers, follows its settings and another service, and writes a heartbeat while it is the
- * leader. No call blocks the loop, even if etcd is unavailable, and all callbacks run on the loop's thread.
+ * leader. No call blocks the loop, even if etcd is unavailable, and all callbacks but the log's run in the loop.
  *
  *   cc libuv_daemon.c -lgocore_etcd -luv -o daemon && ./daemon ID [ENDPOINT]...       (default: 127.0.0.1:2379)
  *
@@ -51,6 +51,13 @@ static bool succeeded(gocore_etcd_status status, gocore_etcd_error *err)
         fprintf(stderr, "%s\n", gocore_etcd_error_message(err));
     gocore_etcd_error_free(err);
     return status == GOCORE_ETCD_STATUS_OK;
+}
+
+/* Explains outages and refused settings. It runs on a thread of the library, so it must not use the loop. */
+static void on_log(void *user_data, const gocore_etcd_log_record *record)
+{
+    (void)user_data;
+    fprintf(stderr, "%s\n", gocore_etcd_log_record_message(record));
 }
 
 static void check_uv(int result)
@@ -283,6 +290,7 @@ int main(int argc, char **argv)
     const char *local[] = {"127.0.0.1:2379"};
     gocore_etcd_client_config config = GOCORE_ETCD_CLIENT_CONFIG_INIT;
     struct daemon daemon = {0};
+    gocore_etcd_subscription *warnings;
     gocore_etcd_status status;
     gocore_etcd_error *err;
 
@@ -296,7 +304,10 @@ int main(int argc, char **argv)
     config.endpoints_len = argc > 2 ? (size_t)(argc - 2) : 1;
     config.callbacks = GOCORE_ETCD_CALLBACKS_DISPATCH;
     config.lazy = 1; /* connecting does not wait for etcd */
-    status = gocore_etcd_client_connect(&config, &daemon.client, &err);
+    status = gocore_etcd_log_subscribe(GOCORE_ETCD_LOG_WARN, on_log, /* user_data */ NULL, /* user_free */ NULL,
+                                       &warnings, &err);
+    if (status == GOCORE_ETCD_STATUS_OK)
+        status = gocore_etcd_client_connect(&config, &daemon.client, &err);
     if (!succeeded(status, err))
         return EXIT_FAILURE;
 
@@ -310,5 +321,6 @@ int main(int argc, char **argv)
     gocore_etcd_subscription_free(daemon.settings_changes);
     gocore_etcd_config_manager_free(daemon.settings);
     gocore_etcd_client_free(daemon.client);
+    gocore_etcd_subscription_free(warnings);
     return daemon.exit_code;
 }
