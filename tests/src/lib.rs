@@ -21,6 +21,7 @@
 //! - [`conformance`]: the responses that every etcd must give, and so must the simulation's model of etcd
 //! - [`metrics`]: a server's metrics: requests by method, proposals
 //! - [`needs`](mod@needs): what this machine and its etcd can do
+//! - [`stalls`]: sets a test up again if it has failed while the machine stalled
 //! - [`debian`]: packages of Debian, unpacked for the tests; [`prometheus`]: its Prometheus
 //! - [`tls`]: valid and invalid certificates
 //! - [`process`]: agents: programs that use the library in their own processes, obey commands and report JSON events
@@ -64,6 +65,7 @@ mod runtime;
 pub mod seed;
 pub mod server;
 pub mod skip;
+pub mod stalls;
 pub mod tls;
 pub mod trace;
 
@@ -78,5 +80,6 @@ pub use process::Agent;
 pub use proxy::{Mode, Proxy};
 pub use server::{Auth, Server, ServerOptions, Token};
 pub use skip::{not_checked, omit_or_fail_in_ci, skip_or_fail_in_ci};
+pub use stalls::{Stalls, repeat_if_stalled};
 pub use tls::Pki;
 pub use trace::Log;

@@ -117,7 +117,7 @@ pub fn skips_with_etcd_before(version: &str, feature: &str) -> bool {
     is_older
 }
 
-fn current_test() -> String {
+pub(crate) fn current_test() -> String {
     thread::current().name().unwrap_or("a test").to_owned()
 }
 

@@ -5,7 +5,6 @@ mod backup;
 mod flags;
 mod membership;
 mod options;
-mod stalls;
 
 use std::fs::{self, OpenOptions};
 use std::io;
@@ -168,6 +167,10 @@ impl Server {
     /// The address for clients.
     pub fn address(&self) -> SocketAddr {
         self.ports.client.address()
+    }
+
+    pub(crate) fn metrics_address(&self) -> SocketAddr {
+        ([127, 0, 0, 1], self.ports.metrics.number()).into()
     }
 
     /// The etcd binary of this server.

@@ -5,9 +5,12 @@
 
 use std::cell::Cell;
 use std::env;
+use std::io::{self, Write};
 
 pub use gocore_etcd_release::test_report::REPORT_FILE_VARIABLE;
 use gocore_etcd_release::test_report::{Report, Totals};
+
+use crate::Etcd;
 
 /// If this environment variable is set, tests omit no long parts. `cargo xtask test --all` sets it.
 pub const RUN_ALL_ENV_VAR: &str = "GOCORE_ETCD_ALL";
@@ -69,10 +72,14 @@ pub fn skips_long_test_outside_ci(what: &str) -> bool {
     skips
 }
 
-/// Reports that `what` was run but its result was not checked because of `why`, for example with an etcd that lacks the
-/// fixes for bugs in the expiry of leases. The test counts as skipped. This is allowed in CI too.
-pub fn not_checked(what: &str, why: &str) {
-    record(&format!("{what}: run, not checked: {why}"));
+/// Reports that `what` has found two owners, which an etcd without the fixes for bugs in the expiry of leases can cause.
+/// The test counts as skipped.
+///
+/// # Panics
+/// If `etcd` has these fixes, as the one that we build does.
+pub fn not_checked(what: &str, etcd: &Etcd) {
+    assert!(!etcd.has_lease_fixes(), "{what} has failed, and no known bug of {etcd} explains that");
+    record(&format!("{what}: run, not checked: this etcd lacks the lease fixes"));
     count_as_skipped();
 }
 
@@ -114,8 +121,14 @@ fn add_totals(totals: Totals) {
 }
 
 fn record(line: &str) {
-    eprintln!("not run: {line}");
-    if let Some(report) = Report::from_env() {
-        report.add_not_run(line).expect("the report can be written");
+    match Report::from_env() {
+        Some(report) => report.add_not_run(line).expect("the report can be written"),
+        // Plain `cargo test` would only print `ok`.
+        None => print_uncaptured(&format!("skipped: {line}")),
     }
+}
+
+/// Prints to the real standard error. Rust's harness hides what `eprintln!` prints in a test that passes.
+pub(crate) fn print_uncaptured(line: &str) {
+    io::stderr().write_all(format!("{line}\n").as_bytes()).expect("standard error is open");
 }

@@ -75,6 +75,9 @@ pub(crate) fn run(args: &[String]) -> Result<ExitCode> {
         not_run += "the ignored tests: `--all` runs them\n";
     }
     results.totals += corrections;
+    if results.void_attempts > 0 {
+        println!("attempts that were void because the machine stalled: {}", results.void_attempts);
+    }
     println!("{etcd}; {}", summary(&args, any_was_run, &not_run));
     println!("{}", results.totals);
     Ok(if tested.is_ok() { ExitCode::SUCCESS } else { ExitCode::FAILURE })

@@ -19,7 +19,9 @@ use gocore_etcd_core::ErrorKind;
 use gocore_etcd_tests::fixtures::{SHORT_WAIT, WAIT_TIMEOUT};
 use gocore_etcd_tests::needs::Need;
 use gocore_etcd_tests::python::Python;
-use gocore_etcd_tests::{Agent, Auth, Cluster, ClusterOptions, Proxy, Server, ServerOptions, eventually, not_checked};
+use gocore_etcd_tests::{
+    Agent, Auth, Cluster, ClusterOptions, Proxy, Server, ServerOptions, eventually, repeat_if_stalled,
+};
 use serde_json::Value;
 use tokio::time::timeout;
 
@@ -74,6 +76,7 @@ impl Api {
 }
 
 /// The calls that one program makes.
+#[derive(Clone)]
 struct Group {
     api: Api,
     calls: Vec<(String, Kind, Permission)>,
@@ -301,23 +304,24 @@ async fn every_call_that_may_be_repeated_succeeds_when_the_leader_of_etcd_freeze
     const TIMEOUT: Duration = Duration::from_millis(6500);
     /// An election takes longer only if the votes are split, or the machine stalls.
     const MAX_ELECTION: Duration = Duration::from_millis(2500);
-    assert_no_deviations(all_calls().flat_map(|group| group.split(CALLS_AT_ONCE)), async |group| {
-        let cluster = Cluster::start_with(ClusterOptions::new(3).without_peer_proxies()).await;
-        let mut calls = Calls::prepare(group, &cluster.direct_endpoints(), None, TIMEOUT, "").await;
-        let (leader, frozen_at) = (cluster.leader().await, Instant::now());
-        cluster.freeze(leader);
-        calls.start().await;
-        // On a busy machine, a new leader can need seconds to answer its clients, whose timeouts then grow.
-        let mut new_leader = cluster.client(cluster.leader_other_than(leader).await).await;
-        eventually(3 * WAIT_TIMEOUT, "the new leader answers", async || new_leader.get("k", None).await.ok()).await;
-        let election = frozen_at.elapsed();
-        let is_right = |it: &Outcome| it.is_ok() || it.kind == Kind::Write && it.is_outage() && it.maybe_applied;
-        let deviations = calls.deviations(is_right).await;
-        if !deviations.is_empty() && election > MAX_ELECTION {
-            not_checked("every call with a frozen leader", &format!("the election took {election:.1?}"));
-            return Vec::new();
-        }
-        deviations
-    })
-    .await;
+    for group in all_calls().flat_map(|group| group.split(CALLS_AT_ONCE)) {
+        repeat_if_stalled(async |stalls| {
+            let cluster = Cluster::start_with(ClusterOptions::new(3).without_peer_proxies()).await;
+            let mut calls = Calls::prepare(group.clone(), &cluster.direct_endpoints(), None, TIMEOUT, "").await;
+            let (leader, frozen_at) = (cluster.leader().await, Instant::now());
+            cluster.freeze(leader);
+            calls.program.send(&Value::Null).expect("the program runs");
+            // On a busy machine, a new leader can need seconds to answer its clients, whose timeouts then grow.
+            let mut new_leader = cluster.client(cluster.leader_other_than(leader).await).await;
+            eventually(3 * WAIT_TIMEOUT, "the new leader answers", async || new_leader.get("k", None).await.ok()).await;
+            let election = frozen_at.elapsed();
+            if election > MAX_ELECTION {
+                stalls.record(format!("etcd's election took {election:.1?}"));
+            }
+            calls.program.expect("started", LONG_TIMEOUT).await;
+            let is_right = |it: &Outcome| it.is_ok() || it.kind == Kind::Write && it.is_outage() && it.maybe_applied;
+            assert_eq!(calls.deviations(is_right).await, [""; 0]);
+        })
+        .await;
+    }
 }

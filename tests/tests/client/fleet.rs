@@ -2,10 +2,11 @@
 
 use std::time::{Duration, Instant};
 
+use futures_util::future::{join_all, select_all};
 use futures_util::{StreamExt, stream};
 use gocore_etcd_core::{Descriptor, Range, RegistrationState};
-use gocore_etcd_tests::{Auth, Cluster, ClusterOptions, Log, Proxy, Server, ServerOptions, eventually, not_checked};
-use tokio::time::{sleep, timeout};
+use gocore_etcd_tests::{Auth, Cluster, ClusterOptions, Log, Proxy, Server, ServerOptions, eventually};
+use tokio::time::timeout;
 
 use crate::fixtures::{WAIT_TIMEOUT, as_user, client_of_user, connect_with};
 
@@ -17,52 +18,55 @@ async fn logins(server: &Server) -> u64 {
     server.metrics().await.requests_of("Authenticate")
 }
 
-async fn cpu_seconds(server: &Server) -> f64 {
-    server.metrics().await.get("process_cpu_seconds_total")
+/// How many logins a client may have sent while it has waited this long for an answer: the third follows after 24 s, and
+/// then the pauses grow. A stall makes this no stricter. The simulation checks that two suffice at a known speed of etcd.
+fn allowed_logins(waited: Duration) -> u64 {
+    2 + waited.as_secs() / 24
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "takes long; `cargo xtask test --all` runs it"]
-async fn a_fleet_with_passwords_outlasts_a_restart_of_etcd() {
+async fn a_fleet_with_passwords_outlasts_a_restart_of_etcd_under_overload() {
     /// Longer than a request's timeout. The TTL leaves room for a machine that gets busier.
     const ALL_LOGINS: Duration = Duration::from_secs(10);
     const TTL: Duration = Duration::from_secs(90);
     /// Their connections fit into 1,024 descriptors.
     const MAX_PROGRAMS: usize = 100;
-    /// After this time without an answer, a client may send its login a third time.
-    const THIRD_LOGIN: Duration = Duration::from_secs(8 + 16);
     let mut server = Server::start(ServerOptions::new().auth(auth()).flag("--bcrypt-cost=12")).await;
-    let cpu_at_start = cpu_seconds(&server).await;
     let (config, started) = (as_user([server.endpoint()], &auth()).dial_timeout(TTL), Instant::now());
     let program = async |number: usize| {
         let (client, name) = (connect_with(config.clone()).await, number.to_string());
         let instance = client.register(Descriptor::new("api", &name, "a:1"), TTL).await.expect("register");
         let view = client.kv().view(Range::prefix("/go-core/flags/")).expect("view");
-        (instance.lease_id(), instance, client.lock(&name, TTL).await.expect("lock"), view)
+        (instance.lease_id(), instance, client.lock(&name, TTL).await.expect("lock"), view, client)
     };
     let numbers = (0..MAX_PROGRAMS).take_while(|_| started.elapsed() < ALL_LOGINS);
     let programs: Vec<_> = stream::iter(numbers).map(program).buffer_unordered(4).collect().await;
-    let cpu_for_all_logins = cpu_seconds(&server).await - cpu_at_start;
 
-    server.kill();
-    server.relaunch();
-    let any_loss = futures_util::future::select_all(programs.iter().map(|(_, _, lock, _)| Box::pin(lock.lost())));
-    let (loss, cpu_before_third_login) = tokio::join!(timeout(TTL + ALL_LOGINS, any_loss), async {
-        sleep(THIRD_LOGIN).await;
-        cpu_seconds(&server).await
-    });
-    assert!(loss.is_err(), "a lock was lost");
-    for (lease, instance, _, view) in &programs {
-        assert_eq!((instance.lease_id(), instance.state()), (*lease, RegistrationState::Registered));
+    let killed_at = Instant::now();
+    server.restart().await;
+    let log_in_all = join_all(programs.iter().map(async |(.., view, client)| {
+        client.kv().with_timeout(TTL).get("/go-core/k").await.expect("it has logged in");
         until_current(view).await;
+    }));
+    let counted_logins = async || {
+        let (logins, waited) = (logins(&server).await, killed_at.elapsed());
+        let count = programs.len() as u64;
+        assert!(logins <= count * allowed_logins(waited), "{logins} logins of {count} programs in {waited:?}");
+        logins
+    };
+    let mut log_in_all = Box::pin(log_in_all);
+    while timeout(Duration::from_secs(1), &mut log_in_all).await.is_err() {
+        counted_logins().await;
     }
-    let logins = logins(&server).await;
-    let has_too_many = logins > 2 * programs.len() as u64;
-    // Needless logins would use more processor time, not less.
-    if has_too_many && cpu_before_third_login < 2.0 * cpu_for_all_logins {
-        return not_checked("the logins of a fleet", "the machine got too busy for etcd to answer two of each in time");
+    let at_recovery = counted_logins().await;
+
+    let any_loss = select_all(programs.iter().map(|(_, _, lock, ..)| Box::pin(lock.lost())));
+    assert!(timeout(TTL, any_loss).await.is_err(), "a lock was lost");
+    for (lease, instance, ..) in &programs {
+        assert_eq!((instance.lease_id(), instance.state()), (*lease, RegistrationState::Registered));
     }
-    assert!(!has_too_many, "{logins} logins of {} programs", programs.len());
+    assert_eq!(logins(&server).await, at_recovery, "a client with a token has logged in again");
 }
 
 async fn until_current(view: &gocore_etcd_core::KvView) {

@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 
 use futures_util::future::join_all;
 use gocore_etcd_core::{Client, ClientConfig, Error, ErrorKind, Range};
-use gocore_etcd_tests::{Cluster, eventually, needs};
+use gocore_etcd_tests::{Cluster, eventually, needs, repeat_if_stalled};
 use tokio::task::JoinSet;
 use tokio::time::{interval, sleep};
 
@@ -105,13 +105,14 @@ async fn a_member_that_is_killed_frozen_or_cut_off_costs_no_read_and_only_writes
 async fn a_write_seconds_after_the_election_does_not_return_to_the_frozen_leader() {
     /// Longer than a client prefers the members that have reported the new leader.
     const PAUSE: Duration = Duration::from_millis(3500);
-    let cluster = Cluster::start(3).await;
     let put_in_turns = async |client: &Client| {
         for _ in 0..3 {
             client.kv().put("/k", "v").await.expect("a member that works gets the put");
         }
     };
-    let scenario = async || {
+    repeat_if_stalled(async |stalls| {
+        let cluster = Cluster::start(3).await;
+        stalls.watch(cluster.server(cluster.follower().await));
         // The read of a third of them finds the frozen member by chance.
         let clients = join_all((0..6).map(|_| client(cluster.endpoints()))).await;
         join_all(clients.iter().map(put_in_turns)).await;
@@ -128,8 +129,8 @@ async fn a_write_seconds_after_the_election_does_not_return_to_the_frozen_leader
             put_in_turns(client).await;
         }))
         .await;
-    };
-    cluster.server(cluster.follower().await).check_unless_stalled(scenario).await;
+    })
+    .await;
 }
 
 #[tokio::test]

@@ -16,14 +16,17 @@ const MAX_LOCK_WAIT: Duration = Duration::from_millis(250);
 #[tokio::test]
 async fn two_managers_that_set_other_values_at_once_lose_none() {
     let directory = Directory::with("a: 0\nb: 0\n");
+    let mut rounds_within_the_wait = 0;
     for round in 1..200 {
         let [first, second] = [(); 2].map(|()| Manager::new("app", json!({})).path(directory.path()));
         let started = Instant::now();
         tokio::try_join!(first.set("a", round), second.set("b", round)).expect("set");
         if started.elapsed() < MAX_LOCK_WAIT {
             assert_eq!(directory.read(), format!("a: {round}\nb: {round}\n"));
+            rounds_within_the_wait += 1;
         }
     }
+    assert!(rounds_within_the_wait >= 20, "only {rounds_within_the_wait} rounds were quick enough to be checked");
 }
 
 #[tokio::test]

@@ -10,7 +10,7 @@ use gocore_etcd_core::config::{Document, EtcdSource, Manager};
 use gocore_etcd_core::{Client, ClientConfig, ErrorKind, KeyValue, Range};
 use gocore_etcd_tests::fixtures::{client_of, client_of_user};
 use gocore_etcd_tests::trace::Log;
-use gocore_etcd_tests::{Proxy, Server, eventually};
+use gocore_etcd_tests::{Proxy, Server, eventually, repeat_if_stalled};
 use tokio::time::timeout;
 
 use crate::fixtures::{HandlerCalls, Settings, WAIT_TIMEOUT, manager, settings};
@@ -84,7 +84,7 @@ async fn outcomes_of(source: &EtcdSource, save: impl Future<Output = i64>) -> Ve
         rollout.update(next(&mut watch).await);
     }
     let mut outcomes: Vec<_> = rollout.instances().map(|(_, outcome)| outcome).collect();
-    outcomes.sort_by_key(|outcome| outcome.as_str());
+    outcomes.sort_by_key(|outcome| format!("{outcome:?}"));
     outcomes
 }
 
@@ -293,11 +293,13 @@ async fn a_start_with_the_last_accepted_configuration_reports_the_refusal() {
 
 #[tokio::test]
 async fn a_missing_permission_gives_one_warning_and_delays_nothing() {
-    let server = Server::with_restricted_user().await;
-    server.grant_permission(Permission::read_write("/go-core/config/app/").with_prefix()).await;
-    // The transport warns if etcd stalls.
-    let log = Log::capture("warn,gocore_etcd_core::transport::endpoint=off,gocore_etcd_core::registry=debug");
-    let test = async || {
+    // After a timeout, the next denial is a new error, with a warning of its own.
+    repeat_if_stalled(async |stalls| {
+        let server = Server::with_restricted_user().await;
+        server.grant_permission(Permission::read_write("/go-core/config/app/").with_prefix()).await;
+        // The transport warns if etcd stalls.
+        let log = Log::capture("warn,gocore_etcd_core::transport::endpoint=off,gocore_etcd_core::registry=debug");
+        stalls.watch(&server);
         let client = client_of_user(&server).await;
         let source = source(&client);
         save_port(&source, 80).await;
@@ -319,9 +321,8 @@ async fn a_missing_permission_gives_one_warning_and_delays_nothing() {
 
         server.grant_permission(Permission::read_write(PREFIX).with_prefix()).await;
         assert_eq!(report(&source, 0, Applied).await.digest, Reports(&source).target(0).await.expect("target").digest);
-    };
-    // After a timeout, the next denial is a new error, with a warning of its own.
-    server.check_unless_stalled(test).await;
+    })
+    .await;
 }
 
 #[tokio::test]

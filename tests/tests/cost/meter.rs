@@ -2,7 +2,7 @@
 
 use gocore_etcd_core::Client;
 use gocore_etcd_tests::fixtures::{WAIT_TIMEOUT, client, without_timers};
-use gocore_etcd_tests::{Metrics, Proxy, Server, eventually};
+use gocore_etcd_tests::{Metrics, Proxy, Server, Stalls, eventually};
 
 use crate::relay::{Relay, Requests};
 
@@ -18,6 +18,13 @@ impl MeteredServer {
         let has_version = async || (etcd.metrics().await.sum("etcd_cluster_version") > 0.0).then_some(());
         eventually(WAIT_TIMEOUT, "the cluster has a version", has_version).await;
         Self { relay: Relay::start(etcd.address()).await, etcd }
+    }
+
+    /// As [`start`](Self::start), for one attempt of a test whose clients' timers run.
+    pub(crate) async fn watched_by(stalls: &Stalls) -> Self {
+        let server = Self::start().await;
+        stalls.watch(&server.etcd);
+        server
     }
 
     /// A client whose requests are counted.

@@ -4,8 +4,8 @@
 use std::time::{Duration, UNIX_EPOCH};
 
 use gocore_etcd_core::{LockOptions, OnceOptions};
-use gocore_etcd_tests::eventually;
 use gocore_etcd_tests::fixtures::{WAIT_TIMEOUT, without_timers};
+use gocore_etcd_tests::{eventually, repeat_if_stalled};
 
 use crate::{MeteredServer, TTL, cost_of, cost_with_timers, warm_client};
 
@@ -28,8 +28,8 @@ async fn a_reader_and_a_permit_cost_as_much_as_a_lock() {
 async fn passing_on_a_permit_wakes_at_most_the_limit_however_many_wait() {
     const LIMIT: u32 = 3;
     const WAITERS: u64 = 40;
-    let server = MeteredServer::start().await;
-    let test = async || {
+    repeat_if_stalled(async |stalls| {
+        let server = MeteredServer::watched_by(stalls).await;
         let client = warm_client(&server).await;
         let (sender, mut acquired) = tokio::sync::mpsc::channel(64);
         for _ in 0..u64::from(LIMIT) + WAITERS {
@@ -62,8 +62,8 @@ async fn passing_on_a_permit_wakes_at_most_the_limit_however_many_wait() {
             });
             assert_eq!(cost.await, (requests, 1), "holder {index}");
         }
-    };
-    server.etcd.check_unless_stalled(test).await;
+    })
+    .await;
 }
 
 #[tokio::test]

@@ -163,7 +163,7 @@ async fn holder_cut_off(setup: Setup) {
     let lost = fixtures::event_time(&holder.expect("lost", EXPIRY_TIMEOUT).await);
     // The lease fixes are bug fixes in etcd 3.4.38, 3.5.23 and 3.6.5, without which any lock can fail.
     if lost > acquired && !setup.server.etcd().has_lease_fixes() {
-        return not_checked("a holder that is cut off", "this etcd lacks the lease fixes");
+        return not_checked("a holder that is cut off", setup.server.etcd());
     }
     assert!(lost <= acquired || is_go(setup.first), "lost {:?} after another program had acquired it", lost - acquired);
 }

@@ -234,7 +234,7 @@ fn verify(history: &History, claimed_terms: &ClaimedTerms) {
     let overlap = claimed_terms.first_overlap();
     // Before etcd 3.4.38, 3.5.23 and 3.6.5, bugs in leases can cause two leaders.
     if overlap.is_some() && !Etcd::find().has_lease_fixes() {
-        return not_checked("leaders", "this etcd lacks the lease fixes");
+        return not_checked("leaders", Etcd::find());
     }
     assert_eq!(overlap, None, "this token led before an earlier leader had ended: {claimed_terms:?}");
 }

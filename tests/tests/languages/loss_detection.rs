@@ -59,7 +59,7 @@ async fn a_holder_in_a_black_hole_knows_before_the_server_gives_the_lock_away() 
     let all_knew_in_time = verdicts.iter().all(|(_, in_time)| *in_time);
     // etcd before 3.4.38, 3.5.23 and 3.6.5 has lease bugs with which any lock can fail.
     if !all_knew_in_time && !Etcd::find().has_lease_fixes() {
-        return not_checked("a holder in a black hole", "this etcd lacks the lease fixes");
+        return not_checked("a holder in a black hole", Etcd::find());
     }
     assert!(all_knew_in_time, "the server had given a lock away before its holder knew");
 }

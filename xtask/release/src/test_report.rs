@@ -10,6 +10,9 @@ use std::{env, fmt};
 /// The environment variable with the path of the [`Report`].
 pub const REPORT_FILE_VARIABLE: &str = "GOCORE_ETCD_NOT_RUN";
 
+/// How a test begins the line about an attempt that has failed during a stall of the machine.
+pub const VOID_ATTEMPT: &str = "void attempt";
+
 /// Numbers of tests. A negative one corrects another count.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Totals {

@@ -26,6 +26,11 @@ const LONGEST: [&str; 7] = ["c_abi", "python", "client", "demo", "languages", "i
 /// The program whose tests compile with optimization. Beside it, a lease could expire for lack of CPU time.
 const RUNS_ALONE: &str = "--test optimized";
 
+/// The programs with ignored tests that overload etcd on purpose, and the word in the names of these tests. They cannot
+/// tell a busy machine from their own load, so they run alone too.
+const WITH_OVERLOAD: [&str; 2] = ["--test client", "--test command_line"];
+const OVERLOAD: &str = "under_overload";
+
 /// The examples in the documentation. Cargo compiles them when they run.
 const DOCTESTS: &str = "--doc";
 
@@ -49,10 +54,20 @@ pub(super) fn all(
     results: &mut Results,
 ) -> Result<()> {
     let test = |arg: &str| command(&[arg.to_owned()]);
-    let mut programs: Vec<_> =
-        build_and_collect_messages(&mut test("--no-run"), &[])?.iter().filter_map(program).collect();
-    for (_, program) in &mut programs {
-        program.args(includes_ignored.then_some(INCLUDE_IGNORED));
+    let messages = build_and_collect_messages(&mut test("--no-run"), &[])?;
+    let mut programs: Vec<_> = messages.iter().filter_map(program).collect();
+    if includes_ignored {
+        for (name, program) in &mut programs {
+            program.arg(INCLUDE_IGNORED);
+            if WITH_OVERLOAD.contains(&name.as_str()) {
+                program.args(["--skip", OVERLOAD]);
+            }
+        }
+        let with_overload = messages.iter().filter_map(program).filter(|(name, _)| WITH_OVERLOAD.contains(&&**name));
+        for (name, mut program) in with_overload {
+            program.args([INCLUDE_IGNORED, OVERLOAD]);
+            programs.push((format!("--all {name} {OVERLOAD}"), program));
+        }
     }
     programs.push((DOCTESTS.to_owned(), test(DOCTESTS)));
     let built = DevBuild::from_cargo()?;
@@ -82,9 +97,10 @@ pub(super) fn all(
     result.into_inner().unwrap_or_else(PoisonError::into_inner).0
 }
 
-/// Calls `run` for each named program: for several at a time, and at last for the one that runs alone.
+/// Calls `run` for each named program: for several at a time, and at last for those that run alone.
 fn schedule<T: Send>(programs: Vec<(String, T)>, run: impl Fn(&str, T) + Sync) {
-    let (alone, mut together): (Vec<_>, Vec<_>) = programs.into_iter().partition(|(name, _)| name == RUNS_ALONE);
+    let (alone, mut together): (Vec<_>, Vec<_>) =
+        programs.into_iter().partition(|(name, _)| name == RUNS_ALONE || name.ends_with(OVERLOAD));
     let rank = |name: &str| LONGEST.iter().position(|long| name == format!("--test {long}"));
     together.sort_by_key(|(name, _)| rank(name).unwrap_or(LONGEST.len()));
     let waiting = Mutex::new(together.into_iter());

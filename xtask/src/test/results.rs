@@ -1,6 +1,6 @@
 //! Counts the tests in the output of cargo and the test harness.
 
-use gocore_etcd_release::test_report::Totals;
+use gocore_etcd_release::test_report::{Totals, VOID_ATTEMPT};
 
 use super::failures::{Failures, failed_target};
 
@@ -10,6 +10,8 @@ pub(super) struct Results {
     pub(super) totals: Totals,
     /// A line `name: reason` for each ignored test.
     pub(super) ignored: String,
+    /// How often a test has failed during a stall of the machine.
+    pub(super) void_attempts: usize,
     pub(super) failures: Failures,
 }
 
@@ -23,6 +25,7 @@ impl Results {
         let mut passed_so_far = 0;
         for line in output {
             self.failures.read_line(line);
+            self.void_attempts += usize::from(line.contains(VOID_ATTEMPT));
             if line.starts_with("running ") && (line.ends_with(" test") || line.ends_with(" tests")) {
                 depth += 1;
             } else if line.starts_with("test result: ") {
@@ -56,6 +59,7 @@ mod tests {
     fn each_test_counts_once_and_a_crash_is_a_failure() {
         let output = "\
 running 4 tests
+void attempt 1 of one, because etcd or the machine has stalled for 1.1s: late
 test one ... ok
 test long::one ... ignored, takes long
 ---- runs_itself stdout ----
@@ -71,6 +75,7 @@ test result: ok. 5 passed; 0 failed; 0 ignored; 0 measured; 0 filtered out";
         let mut results = Results::default();
         results.read(output.lines());
         assert_eq!(results.totals.to_string(), "8 passed, 2 failed, 1 skipped");
+        assert_eq!(results.void_attempts, 1);
         assert_eq!(results.ignored, "long::one: takes long\n");
     }
 }

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use gocore_etcd_tests::fixtures::WAIT_TIMEOUT;
 use gocore_etcd_tests::python::Python;
-use gocore_etcd_tests::{Agent, needs};
+use gocore_etcd_tests::{Agent, needs, repeat_if_stalled};
 use tokio::time::{Instant, sleep, timeout};
 
 use super::instances::instance;
@@ -19,9 +19,14 @@ async fn stored(shell: &Shell) -> String {
 }
 
 /// After an outage of etcd, a change is not blamed for missing instances, and stays.
-async fn check_without_outage(test: impl AsyncFnOnce()) {
-    // All open shells share this server.
-    Shell::open().await.server.check_unless_stalled(test).await;
+async fn check_without_outage(test: impl AsyncFn()) {
+    repeat_if_stalled(async |stalls| {
+        // All open shells share this server.
+        let shell = Shell::open().await;
+        stalls.watch(&shell.server);
+        test().await;
+    })
+    .await;
 }
 
 #[tokio::test]

@@ -9,7 +9,7 @@ use gocore_etcd_core::config::engine::Reports;
 use gocore_etcd_core::etcd_client::Permission;
 use gocore_etcd_core::{Client, ClientConfig, Listing};
 use gocore_etcd_tests::fixtures::WAIT_TIMEOUT;
-use gocore_etcd_tests::{Proxy, Server, eventually};
+use gocore_etcd_tests::{Proxy, Server, eventually, repeat_if_stalled};
 use serde_json::json;
 use tokio::time::timeout;
 
@@ -290,8 +290,22 @@ async fn a_bad_change_that_instances_have_skipped_is_undone_after_the_later_one(
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_change_costs_each_manager_one_proposal() {
-    let count = if gocore_etcd_tests::skip::omits_long_part("`--wait` for 1,000 managers") { 30 } else { 1000 };
-    let shell = Shell::with_own_server().await;
+    // During a stall, the leases of reports expire, and publishing them again costs proposals.
+    repeat_if_stalled(async |stalls| {
+        let shell = Shell::with_own_server().await;
+        stalls.watch(&shell.server);
+        assert_one_proposal_for_each_manager(&shell, 30).await;
+    })
+    .await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "takes long; `cargo xtask test --all` runs it"]
+async fn a_change_costs_each_manager_one_proposal_under_overload() {
+    assert_one_proposal_for_each_manager(&Shell::with_own_server().await, 1000).await;
+}
+
+async fn assert_one_proposal_for_each_manager(shell: &Shell, count: u64) {
     shell.config(&["set", "app", "limit", "5"], 0).await;
     let mut managers = Vec::new();
     // A report whose write has timed out costs a second proposal, which finds out whether it was applied.
@@ -302,20 +316,14 @@ async fn a_change_costs_each_manager_one_proposal() {
             managers.push(instance(&client, &["app"], 10).await);
         }
     }
-    // In a starved process, the leases of reports expire, and publishing them again costs proposals.
-    let scenario = async || {
-        shell.until_reports("app", count).await;
-        // The first write of a report has a short timeout. Once the next one is stored, nothing is left of it.
-        let first =
-            shell.command(&["config", "set", "app", "limit", "7", "--wait-timeout", "2m"]).output().await.unwrap();
-        assert!(first.status.success(), "{first:?}");
-        let before = shell.server.metrics().await.proposals();
-        let set =
-            ["config", "set", "app", "limit", "6", "--wait-timeout", "2m", "--rollback-if-refused", "--bake", "1s"];
-        let set = shell.command(&set).output().await.unwrap();
-        assert!(String::from_utf8_lossy(&set.stdout).contains(&format!("applied by {count} of {count}")), "{set:?}");
-        assert!(managers.iter().all(|manager| manager.get().limit == 6));
-        assert_eq!(shell.server.metrics().await.proposals() - before, count + 1);
-    };
-    shell.server.check_unless_stalled(scenario).await;
+    shell.until_reports("app", count).await;
+    // The first write of a report has a short timeout. Once the next one is stored, nothing is left of it.
+    let first = shell.command(&["config", "set", "app", "limit", "7", "--wait-timeout", "2m"]).output().await.unwrap();
+    assert!(first.status.success(), "{first:?}");
+    let before = shell.server.metrics().await.proposals();
+    let set = ["config", "set", "app", "limit", "6", "--wait-timeout", "2m", "--rollback-if-refused", "--bake", "1s"];
+    let set = shell.command(&set).output().await.unwrap();
+    assert!(String::from_utf8_lossy(&set.stdout).contains(&format!("applied by {count} of {count}")), "{set:?}");
+    assert!(managers.iter().all(|manager| manager.get().limit == 6));
+    assert_eq!(shell.server.metrics().await.proposals() - before, count + 1);
 }
