@@ -3,7 +3,61 @@
 use std::fmt;
 
 use gocore_etcd_core::config::engine::{Report, ReportState};
-use serde::Serialize;
+use serde::{Serialize, Serializer};
+
+/// What an instance has done with a document: what its report says, or what follows from the lack of one.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum State {
+    Applied,
+    Refused,
+    Failed,
+    Starting,
+    Unknown,
+    Pending,
+    /// It has not decided or renewed its lease in time.
+    Silent,
+    Superseded,
+    Ended,
+    AppliedThenEnded,
+    Vanished,
+}
+
+impl From<ReportState> for State {
+    fn from(state: ReportState) -> Self {
+        match state {
+            ReportState::Applied => Self::Applied,
+            ReportState::Refused => Self::Refused,
+            ReportState::Failed => Self::Failed,
+            ReportState::Starting => Self::Starting,
+            ReportState::Unknown => Self::Unknown,
+        }
+    }
+}
+
+/// These words are released, as part of the JSON.
+impl fmt::Display for State {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(match self {
+            Self::Applied => "applied",
+            Self::Refused => "refused",
+            Self::Failed => "failed",
+            Self::Starting => "starting",
+            Self::Unknown => "unknown",
+            Self::Pending => "pending",
+            Self::Silent => "silent",
+            Self::Superseded => "superseded",
+            Self::Ended => "ended",
+            Self::AppliedThenEnded => "applied, then ended",
+            Self::Vanished => "vanished",
+        })
+    }
+}
+
+impl Serialize for State {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        serializer.collect_str(self)
+    }
+}
 
 /// One manager of a running program, and what it has done with a document.
 #[derive(Serialize)]
@@ -12,7 +66,7 @@ pub(super) struct Instance {
     pub(super) host: String,
     pub(super) program: String,
     pub(super) pid: u32,
-    pub(super) state: &'static str,
+    pub(super) state: State,
     refused: Vec<String>,
     pub(super) hidden: Vec<String>,
     pub(super) unknown: Vec<String>,
@@ -24,11 +78,11 @@ pub(super) struct Instance {
 impl Instance {
     pub(super) fn new(report: &Report) -> Self {
         let Report { id, host, program, pid, state, refused, hidden, unknown, reason, stopped, .. } = report.clone();
-        Self { id, host, program, pid, state: state.as_str(), refused, hidden, unknown, reason, stopped }
+        Self { id, host, program, pid, state: state.into(), refused, hidden, unknown, reason, stopped }
     }
 
     /// An instance whose report is about another document than the one in question.
-    pub(super) fn without_decision(report: &Report, state: &'static str) -> Self {
+    pub(super) fn without_decision(report: &Report, state: State) -> Self {
         let (refused, hidden, unknown, reason) = Default::default();
         Self { state, refused, hidden, unknown, reason, ..Self::new(report) }
     }
@@ -40,7 +94,7 @@ impl Instance {
             ReportState::Failed => "a handler has failed for the later save",
             _ => "",
         };
-        Self { reason: reason.to_owned(), ..Self::without_decision(report, "superseded") }
+        Self { reason: reason.to_owned(), ..Self::without_decision(report, State::Superseded) }
     }
 
     /// What there is to say besides the state.

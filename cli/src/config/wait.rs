@@ -7,41 +7,21 @@ use gocore_etcd_core::ErrorKind;
 use gocore_etcd_core::config::engine::{Outcome, Renewals, Report, ReportState, Reports, Rollout, Saved, Target};
 use tokio::time::Instant;
 
+use self::assessment::{Assessment, Observation, Step};
+pub(super) use self::assessment::{Goal, UNDO_TIME};
 use super::reports::{LiveReports, Progress, RENEWAL_TIMEOUT};
 use super::verdict::Verdict;
 use crate::failure::{self, CliResult, Failure, print_message};
 
-mod bake;
+mod assessment;
 #[cfg(test)]
 mod tests;
 
-/// How long the other instances have after a failure, if that is undone. A silent one must not delay the rollback.
-const TIME_AFTER_FAILURE: Duration = Duration::from_secs(2);
-/// How long another command may take to undo its change after a failure.
-pub(super) const UNDO_TIME: Duration = Duration::from_secs(5);
 /// How often the stored document is read while another change is waited for.
 pub(super) const READ_INTERVAL: Duration = Duration::from_millis(250);
 /// How long a rollback waits for the instances that have started since the change. Their reports may be all that is
 /// left of a program that crashes at each start.
 const TIME_FOR_NEWCOMERS: Duration = Duration::from_secs(2);
-
-/// What counts as a success.
-#[derive(Clone, Copy)]
-pub(super) struct Goal {
-    pub(super) timeout: Duration,
-    /// How long the instances must keep running after all have applied the save.
-    pub(super) bake: Option<Duration>,
-    pub(super) min_instances: usize,
-    /// Whether a failure is undone, so that it ends the wait.
-    pub(super) is_guarded: bool,
-}
-
-impl Goal {
-    /// How many instances must run at the end of a bake.
-    fn enough(self) -> usize {
-        self.min_instances.max(1)
-    }
-}
 
 /// Follows the reports about a configuration, from before a save.
 pub(super) struct Waiter<'a> {
@@ -51,25 +31,13 @@ pub(super) struct Waiter<'a> {
     ended: Vec<Report>,
     /// The ids of the reports at the save.
     at_save: BTreeSet<String>,
-    /// How many of their instances had not ended.
-    running_at_save: usize,
     /// The number of snapshots at the last look at the reports.
     snapshots: u64,
-    /// Since when the reports have shown no instance, without a break.
-    none_running_since: Option<Instant>,
 }
 
 impl<'a> Waiter<'a> {
     pub(super) fn new(live: LiveReports<'a>, goal: Goal) -> Self {
-        Self {
-            snapshots: live.snapshots(),
-            live,
-            goal,
-            ended: Vec::new(),
-            at_save: BTreeSet::new(),
-            running_at_save: 0,
-            none_running_since: None,
-        }
+        Self { snapshots: live.snapshots(), live, goal, ended: Vec::new(), at_save: BTreeSet::new() }
     }
 
     /// Waits until a failure after a save can be blamed on that save.
@@ -169,59 +137,45 @@ impl<'a> Waiter<'a> {
 
     /// Starts with the instances that ran at a save. The end of one may arrive before the response to the save that has
     /// caused it, so their revisions tell which came first.
-    async fn start_rollout(&mut self, saved: &Saved) -> CliResult<Rollout> {
+    async fn start_assessment(&mut self, saved: &Saved) -> CliResult<Assessment> {
         let mut reports = [std::mem::take(&mut self.ended), self.live.reports.clone()].concat();
         reports.retain(|report| !report.ended || report.mod_revision > saved.revision());
         self.at_save = reports.iter().map(|report| report.id.clone()).collect();
         self.snapshots = self.live.snapshots();
-        let running = reports.iter().map(|report| Report { ended: false, ..report.clone() }).collect();
-        let mut rollout = Rollout::new(self.target(saved).await?, running);
-        self.running_at_save = rollout.reporting().count();
-        rollout.update(reports);
-        self.note_running(&rollout);
-        Ok(rollout)
+        Ok(Assessment::new(self.goal, self.target(saved).await?, reports, Instant::now()))
     }
 
     /// Waits until the instances that ran at a save have decided on it, and then as long as it must bake.
     pub(super) async fn wait(&mut self, saved: &Saved) -> CliResult<Verdict> {
-        let Goal { timeout, bake, min_instances, is_guarded } = self.goal;
-        let mut rollout = self.start_rollout(saved).await?;
-        let (started, mut progress) = (Instant::now(), Progress::default());
-        if is_guarded && bake.is_some() && self.running_at_save < min_instances {
-            print_message(&format!(
-                "warning: only {} of {min_instances} instances (--min-instances) run at the save, so the change is not \
-                 rolled back if too few run with it",
-                self.running_at_save
-            ));
+        let mut assessment = self.start_assessment(saved).await?;
+        if let Some(warning) = assessment.warning_at_save() {
+            print_message(&warning);
         }
-        // If all end before they have applied it, it bakes in their replacements.
-        let needed = if bake.is_some() && self.running_at_save > 0 { self.goal.enough() } else { min_instances };
-        let mut failed_at = None;
-        let is_overdue = loop {
-            let is_contested = is_guarded && is_contested(&rollout);
-            failed_at = (rollout.has_failed() || is_contested).then(|| failed_at.unwrap_or_else(Instant::now));
-            let has_failed_for = |time| failed_at.is_some_and(|at| at.elapsed() >= time);
-            let is_done = if rollout.has_failed() {
-                rollout.is_settled() || (is_guarded && has_failed_for(TIME_AFTER_FAILURE))
-            } else if is_contested {
-                has_failed_for(UNDO_TIME)
-            } else {
-                let is_superseded = rollout.count(Outcome::Superseded) > 0;
-                rollout.is_settled() && (is_superseded || rollout.running().count() >= needed)
-            };
-            if is_done || started.elapsed() >= timeout {
-                break !is_done;
+        let (mut progress, mut renewals) = (Progress::default(), Renewals::default());
+        loop {
+            assessment.set_disconnected(self.live.is_disconnected());
+            match assessment.next_step(Instant::now()) {
+                Step::Follow(line) => progress.show(line),
+                Step::CheckLeases(line, leases) => {
+                    progress.show(line);
+                    self.live.check_renewals(leases.clone(), &mut renewals).await?;
+                    assessment.on_renewals(leases.into_iter().filter(|lease| renewals.is_renewed(*lease)));
+                }
+                Step::CheckStored => break,
+                Step::Done(verdict) => return Ok(verdict),
             }
-            let (applied, pending) = (rollout.count(Outcome::Applied), rollout.count(Outcome::Pending));
-            let missing = pending.max(needed.saturating_sub(rollout.running().count()));
-            progress.show(format!("applied by {applied}, waiting for {missing}"));
-            self.follow(&mut rollout).await?;
-        };
-        drop(progress);
-        match bake {
-            Some(time) => self.bake(saved, rollout, time, is_overdue).await,
-            None => Ok(Verdict::new(&rollout, min_instances, is_overdue, self.live.is_disconnected(), |_| true)),
+            assessment.on_observation(self.observe().await?, Instant::now());
         }
+        drop(progress);
+        if assessment.has_ended_all(Instant::now()) {
+            print_message("no instance has run for the whole --wait-timeout; raise it if a restart takes longer");
+        }
+        let is_stored = match Reports(self.live.source).is_still_stored(saved).await {
+            Err(error) if error.is_retryable() => None,
+            is_stored => Some(is_stored?),
+        };
+        assessment.set_disconnected(self.live.is_disconnected());
+        Ok(assessment.final_verdict(is_stored))
     }
 
     /// Waits until the instances that have outlived the save have decided on its rollback.
@@ -238,7 +192,7 @@ impl<'a> Waiter<'a> {
             }
             let (applied, pending) = (rollout.count(Outcome::Applied), rollout.count(Outcome::Pending));
             progress.show(format!("applied by {applied}, waiting for {pending}"));
-            self.follow(&mut rollout).await?;
+            self.observe().await?.apply_to(&mut rollout);
         }
     }
 
@@ -249,27 +203,14 @@ impl<'a> Waiter<'a> {
         }
     }
 
-    /// Waits for a moment, and tells the rollout what has happened.
-    async fn follow(&mut self, rollout: &mut Rollout) -> CliResult<()> {
+    /// Waits for a moment, and returns what has happened.
+    async fn observe(&mut self) -> CliResult<Observation> {
         let was_disconnected = self.live.is_disconnected();
         let has_changed = self.live.refresh().await?;
-        if std::mem::replace(&mut self.snapshots, self.live.snapshots()) != self.snapshots || was_disconnected {
-            rollout.note_outage();
-        }
-        if has_changed {
-            rollout.update(self.live.reports.clone());
-        }
-        self.note_running(rollout);
-        Ok(())
+        let has_missed_changes = std::mem::replace(&mut self.snapshots, self.live.snapshots()) != self.snapshots;
+        Ok(Observation {
+            had_outage: has_missed_changes || was_disconnected,
+            reports: has_changed.then(|| self.live.reports.clone()),
+        })
     }
-
-    fn note_running(&mut self, rollout: &Rollout) {
-        let runs_none = rollout.reporting().next().is_none();
-        self.none_running_since = runs_none.then(|| self.none_running_since.unwrap_or_else(Instant::now));
-    }
-}
-
-/// Whether a later save, which probably contains this one, has failed. If that is undone, the instances decide on this one.
-fn is_contested(rollout: &Rollout) -> bool {
-    rollout.instances().any(|(report, outcome)| outcome == Outcome::Superseded && report.state.is_problem())
 }

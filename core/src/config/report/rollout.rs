@@ -33,19 +33,6 @@ pub enum Outcome {
 }
 
 impl Outcome {
-    /// The name in lower case.
-    pub fn as_str(self) -> &'static str {
-        match self {
-            Self::Applied => "applied",
-            Self::Refused => "refused",
-            Self::Failed => "failed",
-            Self::Pending => "pending",
-            Self::Superseded => "superseded",
-            Self::Ended => "ended",
-            Self::Vanished => "vanished",
-        }
-    }
-
     fn is_decision(self) -> bool {
         matches!(self, Self::Applied | Self::Refused | Self::Failed)
     }
