@@ -5,10 +5,11 @@ import time
 
 import pytest
 
-from gocore_etcd import AGAIN, ClosedError, DeadlineExceededError, LostError, UnavailableError
+from gocore_etcd import AGAIN, ClosedError, DeadlineExceededError, LostError, PermissionDeniedError, UnavailableError
 from gocore_etcd._internal.election.run import Backoff
 from gocore_etcd._internal.shared import block_exit
 from support.async_adapter import each_api
+from support.helpers import enable_auth
 
 TTL = 10
 
@@ -254,3 +255,10 @@ def test_a_group_of_nothing_but_lost_errors_counts_as_one(client, other_client, 
         with pytest.raises(ExceptionGroup) as raised:
             work()
         assert raised.value is group
+
+
+@each_api
+def test_a_missing_permission_is_raised(api, etcd):
+    enable_auth(etcd.endpoint, "app", "secret", "/other/")
+    with api.Client(etcd.endpoint, username="app", password="secret") as client, pytest.raises(PermissionDeniedError):
+        client.run_as_leader("k", "me", ttl=TTL)(lambda _: None)()

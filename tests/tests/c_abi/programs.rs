@@ -41,6 +41,19 @@ async fn the_work_of_a_c_program_runs_only_as_leader_and_one_at_a_time() {
 }
 
 #[tokio::test]
+async fn a_run_as_leader_outlasts_a_denial_pauses_between_rounds_and_ends_at_done_after_a_loss() {
+    const TIMEOUT: Duration = Duration::from_secs(120);
+    needs!(Cplusplus);
+    let server = Server::with_restricted_user().await;
+    let auth = server.auth().expect("it has users");
+    let mut program =
+        Agent::spawn(compile("run_rules.cpp"), [server.endpoint(), auth.user.clone(), auth.password.clone()]);
+    program.expect("denied", TIMEOUT).await;
+    server.grant_permission(etcd_client::Permission::read_write("/go-core/").with_prefix()).await;
+    assert!(program.wait(TIMEOUT).await.success(), "{}", program.last_lines());
+}
+
+#[tokio::test]
 async fn cplusplus_programs_publish_view_create_and_await_keys() {
     needs!(Cplusplus);
     run_program("own_layout.cpp").await;

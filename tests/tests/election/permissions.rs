@@ -20,6 +20,8 @@ async fn a_missing_permission_is_reported_once_and_the_client_continues_when_it_
     let denied = |error: gocore_etcd_core::Error| assert_eq!(error.kind(), ErrorKind::PermissionDenied, "{error}");
 
     denied(client.campaign("k", "me", TTL).await.expect_err("campaign"));
+    let run = client.run_as_leader("k", "me", TTL, async |_| std::ops::ControlFlow::Break(()));
+    denied(timeout(WAIT_TIMEOUT, run).await.expect("it does not try again").expect_err("run_as_leader"));
     denied(client.leader("k").await.expect_err("leader"));
     denied(timeout(WAIT_TIMEOUT, observation.next()).await.expect("in time").expect_err("observe"));
     assert!(timeout(Duration::from_millis(300), observation.next()).await.is_err(), "reported once");

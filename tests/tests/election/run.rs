@@ -218,3 +218,32 @@ async fn closing_does_not_wait_for_work_in_the_calling_task() {
     }
     assert_eq!(log.lines(&["whose work still runs"]), [""; 0]);
 }
+
+#[tokio::test]
+async fn work_that_continues_runs_again_without_a_pause() {
+    let server = Server::plain().await;
+    let (ours, mut rounds) = (client_of(&server).await, 0);
+    let run = ours.run_as_leader("k", "me", 100 * TTL, |_| {
+        rounds += 1;
+        std::future::ready(if rounds < 5 { ControlFlow::Continue(()) } else { ControlFlow::Break(rounds) })
+    });
+    assert_eq!(without_timers(Box::pin(run)).await.expect("run"), 5);
+}
+
+#[tokio::test]
+async fn the_value_of_work_counts_after_a_loss_that_has_not_dropped_it() {
+    let server = Server::plain().await;
+    let (ours, mut rounds) = (client_of(&server).await, 0);
+    let delete_leader = || {
+        let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().expect("a runtime");
+        let leaders = gocore_etcd_core::Range::prefix("/go-core/elections/");
+        runtime.block_on(async { client_of(&server).await.kv().delete(leaders).await }).expect("delete")
+    };
+    let run = ours.run_as_leader("k", "me", TTL, |_| {
+        rounds += 1;
+        // It does not await, so it cannot be dropped before it returns.
+        let deleted = std::thread::scope(|scope| scope.spawn(delete_leader).join().expect("no panic"));
+        std::future::ready(ControlFlow::Break((rounds, deleted)))
+    });
+    assert_eq!(timeout(WAIT_TIMEOUT, run).await.expect("ends").expect("run"), (1, 1));
+}
