@@ -15,7 +15,7 @@ use crate::scenarios::{self, Scenario};
 use crate::world::{Options, Report};
 
 const USAGE: &str = "usage: cargo xtask simulate [--scenario NAME] [--mutation NAME] [--minutes N] [--runs N] \
-                     [--first-seed S] [--seed S] [--messages]\n       \
+                     [--first-seed S] [--seed S] [--messages] [--checksums]\n       \
                      cargo xtask simulate --test [FILTER]";
 
 /// How long to search if neither the time nor the number of schedules is given.
@@ -35,6 +35,8 @@ struct Plan {
     runs: Option<u64>,
     /// Whether to print the simulated network messages too.
     prints_messages: bool,
+    /// Whether a search prints the number and the checksum of each schedule's messages.
+    prints_checksums: bool,
 }
 
 /// Runs the command.
@@ -91,6 +93,10 @@ fn search(plan: Plan) -> Option<(Scenario, u64)> {
                     let (scenario, seed) = (scenarios[number as usize % scenarios.len()], first.wrapping_add(number));
                     let report = scenario.run(&Options { detail: Detail::Checksum, ..plan.options(seed) });
                     simulated.fetch_add(report.duration.as_secs(), Ordering::Relaxed);
+                    if plan.prints_checksums {
+                        let (name, log) = (scenario.name, &report.log);
+                        println!("{name}, seed {seed}: {} messages, checksum {:x}", log.messages, log.checksum);
+                    }
                     if report.violation.is_some() {
                         locked(&failed).get_or_insert((scenario, seed));
                     }
@@ -109,6 +115,10 @@ impl Plan {
         while let Some(name) = args.next() {
             if name == "--messages" {
                 plan.prints_messages = true;
+                continue;
+            }
+            if name == "--checksums" {
+                plan.prints_checksums = true;
                 continue;
             }
             let value = args.next().ok_or_else(|| format!("{name} needs a value"))?;
