@@ -21,7 +21,7 @@ jobs:
       - uses: ./.github/actions/setup
       - run: tools/set-repository "$GITHUB_SERVER_URL/$GITHUB_REPOSITORY"
       - run: cargo xtask docs
-      - uses: actions/upload-pages-artifact@v4
+      - uses: actions/upload-pages-artifact@v5
         with:
           path: target/site
 
@@ -42,4 +42,4 @@ jobs:
       url: ${{ steps.deployment.outputs.page_url }}
     steps:
       - id: deployment
-        uses: actions/deploy-pages@v4
+        uses: actions/deploy-pages@v5
