@@ -25,13 +25,36 @@ jobs:
             3.13
             3.11
       # For the newest CPython and the free-threaded one.
-      - uses: mamba-org/setup-micromamba@v2
+      - uses: mamba-org/setup-micromamba@v3
       - run: sudo apt-get install --yes abigail-tools clang fish libfmt-dev libgrpc++-dev valgrind zsh
       # For AddressSanitizer, and for the new layout of cargo's build folder.
       - run: rustup toolchain install nightly --profile minimal --no-self-update
       - name: Choose and print the seeds of this run
         run: printf '%s\n' {PROPTEST_RNG_SEED,GOCORE_ETCD_SEED}="$GITHUB_RUN_ID" | tee --append "$GITHUB_ENV"
       - run: cargo xtask test --all
+
+  # Each pull request runs only a part of this.
+  without-go:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 60
+    steps:
+      - uses: actions/checkout@v6
+      - uses: ./.github/actions/setup
+      - run: GOCORE_ETCD_NO_RELEASE_DOWNLOAD=1 tools/test-without-go
+
+  coverage:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 90
+    steps:
+      - uses: actions/checkout@v6
+      - uses: ./.github/actions/setup
+      # CI=true would add the tests of packages and of the simulation, whose builds are not counted.
+      - run: CI=false cargo xtask coverage
+      - uses: actions/upload-artifact@v6
+        if: ${{ !cancelled() }}
+        with:
+          name: coverage
+          path: target/coverage/html
 
   demo-on-macos:
     runs-on: macos-15

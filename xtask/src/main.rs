@@ -5,6 +5,7 @@
 mod bench;
 mod check;
 mod compat;
+mod coverage;
 mod dist;
 mod etcd;
 mod fuzz;
@@ -42,6 +43,8 @@ enum Command {
     Header(ForwardedArgs),
     /// Run the tests against a real etcd. --all: also those that take long. Other arguments are those of `cargo test`
     Test(ForwardedArgs),
+    /// Run the tests, and show which lines of Rust they reach, also from C and Python. Takes the arguments of `test`
+    Coverage(ForwardedArgs),
     /// Run the library in simulated time, with faults: many random sequences of faults, or that of one seed
     Simulate(ForwardedArgs),
     /// Run the parsers with inputs that libFuzzer generates. Needs a C++ compiler
@@ -79,6 +82,7 @@ fn main() -> ExitCode {
         Command::Header(forwarded) => run::program("header", "dev", &forwarded.args),
         // clap would drop a `--` that comes first, and cargo needs it.
         Command::Test(_) => return test::run(&typed_args()).unwrap_or_else(failure),
+        Command::Coverage(_) => coverage::run(&typed_args()),
         Command::Simulate(forwarded) => simulate::run(&forwarded.args),
         Command::Fuzz(options) => fuzz::run(&options),
         Command::Soak(options) => soak::run(&options),
