@@ -177,6 +177,7 @@ def run_reporting(endpoint, other_client, tmp_path):
         ("atexit.register(settings.stop_watch)\n1 / 0", False),
         # Like pytest and uWSGI, this records an exception as the last one, and goes on.
         ("atexit.register(client.close)\nimport code\ncode.InteractiveInterpreter().runsource('1 / 0')", True),
+        ("import code\ncode.InteractiveInterpreter().runsource('1 / 0')", True),
     ],
 )
 def test_a_report_is_marked_as_ended_unless_an_exception_ends_the_program(run_reporting, code, ended):
