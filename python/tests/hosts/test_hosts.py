@@ -1,12 +1,14 @@
 """One scenario inside real hosts. Where a host forks a Python master, that has used the library before."""
 
+import json
+from itertools import takewhile
 from pathlib import Path
 
 import pytest
 
-from gocore_etcd import Client, Range
+from gocore_etcd import Client, Put, Range
 from support.helpers import post
-from support.hosts import Host, host_fixture  # noqa: F401 - a fixture
+from support.hosts import GRACEFUL_UWSGI, Host, host_fixture  # noqa: F401 - a fixture
 
 WORKERS = 2
 
@@ -65,7 +67,7 @@ def check_scenario(host, etcd, etcd_client, until):
 @pytest.mark.parametrize("threads", ["--enable-threads", "--threads=4"])
 def test_uwsgi(host, check_scenario, start, threads):
     host.write("app.py", UWSGI_APP)
-    start(host, "--module=app", threads)
+    start(host, "--module=app", "--die-on-term", threads)
     check_scenario()
     assert "set `enable-threads`" not in host.output()
 
@@ -117,3 +119,27 @@ def test_a_worker_of_uwsgi_without_threads_warns_once_of_work_between_requests(h
     if "threads support is disabled" not in host.output():
         pytest.skip("needs a uWSGI before 2.0.27")
     assert host.output().count("set `enable-threads`") == warnings * WORKERS
+
+
+REPORTING_APP = """
+from gocore_etcd import Client, config
+client = Client("127.0.0.1:2379")
+settings = config.Manager("shop", {}, source=client.config_source("shop"), report=True)
+settings.start_watch()
+def application(environ, start_response):
+    raise ValueError("one request fails")
+"""
+
+
+@pytest.mark.parametrize("loading", ["--module=app", "--wsgi-file=app.py"])
+@pytest.mark.parametrize("fails_at", ["import", "request"])
+def test_a_worker_of_uwsgi_has_crashed_only_if_its_start_has_failed(host, etcd_client, until, loading, fails_at):
+    host.write("app.py", REPORTING_APP + ("1 / 0" if fails_at == "import" else ""))
+    with etcd_client.kv.watch(etcd_client.below(".gocore-status"), snapshot=False, lossless=True) as watch:
+        host.start_uwsgi(loading, "--processes=1", "--lazy-apps", GRACEFUL_UWSGI)
+        if fails_at == "request":
+            until(lambda: host.get("/") or "one request fails" in host.output())
+            host.stop()
+        changes = (change for update in watch for change in getattr(update, "changes", []))
+        reports = [json.loads(put.kv.value) for put in takewhile(lambda change: isinstance(change, Put), changes)]
+    assert reports[-1]["ended"] is (fails_at == "request")

@@ -4,6 +4,7 @@
 """
 
 import contextlib
+import http.client
 import os
 import shutil
 import signal
@@ -17,6 +18,8 @@ import pytest
 
 import gocore_etcd
 from support.helpers import reserved_port, without_version_warning
+
+GRACEFUL_UWSGI = "--hook-master-start=unix_signal:15 gracefully_kill_them_all"
 
 APACHE_CONFIG = """
 ServerName localhost
@@ -62,6 +65,15 @@ class Host:
     def output(self):
         return without_version_warning((self.folder / "output").read_text())
 
+    def get(self, path):
+        """Return the text of a page, or None if the connection fails."""
+        with contextlib.closing(http.client.HTTPConnection("127.0.0.1", self.port, timeout=60)) as connection:
+            try:
+                connection.request("GET", path)
+                return connection.getresponse().read().decode()
+            except ConnectionError:
+                return None
+
     def run_python(self, *arguments):
         """Run Python to its end, and return what it has printed."""
         return subprocess.check_output([sys.executable, *arguments], cwd=self.folder, env=self._variables(), text=True)
@@ -89,7 +101,7 @@ class Host:
         self.process.wait(60)
 
     def _uwsgi_options(self):
-        return ["--master", "--processes=2", "--die-on-term", "--need-app", f"--http-socket=127.0.0.1:{self.port}"]
+        return ["--master", "--processes=2", "--need-app", f"--http-socket=127.0.0.1:{self.port}"]
 
     def _variables(self):
         return os.environ | {"PYTHONPATH": str(next(self._venv.glob("lib/python*/site-packages")))}
