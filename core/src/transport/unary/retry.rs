@@ -17,7 +17,7 @@ use tokio::time::sleep;
 use tonic::Status;
 
 use super::in_flight::InFlightAttempts;
-use super::retry_policy::{CallKind, MAX_ATTEMPTS, RetryDecision, RetryPolicy};
+use super::retry_policy::{CallKind, RetryDecision, RetryPolicy};
 use crate::base::error::{Error, ErrorKind, Result, printable};
 use crate::base::time::{Deadline, SuspendAwareInstant, jittered};
 use crate::transport::endpoints::endpoint::CheckReason;
@@ -112,7 +112,7 @@ impl Transport {
         let mut last_failure = None;
         let mut next = RetryDecision::Start;
         // Since when nothing was sent or has arrived, once that is long; and a random number for the pause.
-        let (mut silence, mut token_refusals) = (None, 0);
+        let mut silence = None;
         let deadline = |attempts: &InFlightAttempts<'_, _>| match call.kind.is_expensive() && attempts.any_was_sent() {
             true => Deadline::NEVER,
             false => call.deadline,
@@ -163,18 +163,13 @@ impl Transport {
                         Err(status) => status,
                     };
                     let lacks_token = attempt.target().is_some_and(|target| target.lacks_token);
-                    next = policy.on_attempt_failed(error_class::classify(&status).for_request(lacks_token));
+                    let class = error_class::classify(&status).for_request(lacks_token);
+                    let token_may_work_elsewhere = || self.0.router.may_try_token_elsewhere(&attempt, status.message());
+                    next = policy.on_attempt_failed(class, token_may_work_elsewhere);
                     if policy.maybe_applied(0)
                         && let Some(sent) = call.sent
                     {
                         sent.store(true, Ordering::Relaxed);
-                    }
-                    if next == RetryDecision::NewToken {
-                        token_refusals += 1;
-                        let works_elsewhere = self.0.router.may_try_token_elsewhere(&attempt, status.message());
-                        if works_elsewhere && token_refusals < MAX_ATTEMPTS {
-                            next = RetryDecision::Start;
-                        }
                     }
                     if matches!(next, RetryDecision::Stop | RetryDecision::NewToken) {
                         policy.on_attempts_dropped(attempts.withdraw_unsent_and_count_sent());

@@ -68,27 +68,34 @@ pub(in crate::transport) struct RetryPolicy {
     failures: u32,
     /// How often all attempts were considered lost.
     losses: u32,
+    /// How often the current token was refused.
+    token_refusals: u32,
     /// Whether an earlier attempt may have been applied.
     uncertain: bool,
 }
 
 impl RetryPolicy {
     pub(in crate::transport) fn new(kind: CallKind) -> Self {
-        Self { kind, in_flight: 0, failures: 0, losses: 0, uncertain: false }
+        Self { kind, in_flight: 0, failures: 0, losses: 0, token_refusals: 0, uncertain: false }
     }
 
     pub(in crate::transport) fn on_attempt_started(&mut self) {
         self.in_flight += 1;
     }
 
-    /// Call this when an attempt has failed. Returns what to do next.
-    pub(in crate::transport) fn on_attempt_failed(&mut self, class: ErrorClass) -> RetryDecision {
+    /// Call this when an attempt has failed. Returns what to do next. `token_may_work_elsewhere` is only called if the
+    /// request could go on with a new token.
+    pub(in crate::transport) fn on_attempt_failed(
+        &mut self,
+        class: ErrorClass,
+        token_may_work_elsewhere: impl FnOnce() -> bool,
+    ) -> RetryDecision {
         self.in_flight = self.in_flight.saturating_sub(1);
         self.uncertain |= class.outcome == SendOutcome::Unknown;
         match class.action {
             RetryAction::None => RetryDecision::Stop,
             _ if self.kind == CallKind::Write && class.outcome == SendOutcome::Unknown => RetryDecision::Stop,
-            RetryAction::NewToken => RetryDecision::NewToken,
+            RetryAction::NewToken => self.on_token_refused(token_may_work_elsewhere()),
             RetryAction::Retry if self.in_flight > 0 => RetryDecision::Wait,
             RetryAction::Retry if self.kind == CallKind::Login && self.uncertain => RetryDecision::Stop,
             RetryAction::Retry => {
@@ -96,6 +103,15 @@ impl RetryPolicy {
                 RetryDecision::Pause(doubled(MIN_PAUSE, self.failures - 1, MAX_PAUSE))
             }
         }
+    }
+
+    fn on_token_refused(&mut self, may_work_elsewhere: bool) -> RetryDecision {
+        self.token_refusals += 1;
+        if may_work_elsewhere && self.token_refusals < MAX_ATTEMPTS {
+            return RetryDecision::Start;
+        }
+        self.token_refusals = 0;
+        RetryDecision::NewToken
     }
 
     /// Call this when attempts were removed that will never be sent.

@@ -26,15 +26,32 @@ fn policy_with_one_attempt(kind: CallKind) -> RetryPolicy {
 #[test]
 fn a_write_with_an_unknown_outcome_is_not_sent_again() {
     let mut policy = policy_with_one_attempt(CallKind::Write);
-    assert_eq!(policy.on_attempt_failed(class(SendOutcome::Unknown, RetryAction::Retry)), RetryDecision::Stop);
+    assert_eq!(
+        policy.on_attempt_failed(class(SendOutcome::Unknown, RetryAction::Retry), || false),
+        RetryDecision::Stop
+    );
     assert!(policy.maybe_applied(0));
+}
+
+#[test]
+fn each_token_is_tried_at_three_members_at_most_and_only_if_it_may_work_there() {
+    use RetryDecision::{NewToken, Start};
+    let mut policy = RetryPolicy::new(CallKind::Write);
+    let decisions = [true, true, true, true, false].map(|may_work_elsewhere| {
+        policy.on_attempt_started();
+        policy.on_attempt_failed(class(SendOutcome::Refused, RetryAction::NewToken), || may_work_elsewhere)
+    });
+    assert_eq!(decisions, [Start, Start, NewToken, Start, NewToken]);
 }
 
 #[test]
 fn a_write_that_was_never_sent_or_was_refused_is_sent_again() {
     for outcome in [SendOutcome::NeverSent, SendOutcome::Refused] {
         let mut policy = policy_with_one_attempt(CallKind::Write);
-        assert!(matches!(policy.on_attempt_failed(class(outcome, RetryAction::Retry)), RetryDecision::Pause(_)));
+        assert!(matches!(
+            policy.on_attempt_failed(class(outcome, RetryAction::Retry), || false),
+            RetryDecision::Pause(_)
+        ));
         assert!(!policy.maybe_applied(0));
     }
 }
@@ -67,9 +84,12 @@ fn a_repeatable_write_is_repeated_only_if_its_endpoint_was_overtaken() {
 fn a_failed_read_waits_for_the_attempts_in_flight() {
     let mut policy = policy_with_one_attempt(CallKind::Read);
     policy.on_attempt_started();
-    assert_eq!(policy.on_attempt_failed(class(SendOutcome::Unknown, RetryAction::Retry)), RetryDecision::Wait);
+    assert_eq!(
+        policy.on_attempt_failed(class(SendOutcome::Unknown, RetryAction::Retry), || false),
+        RetryDecision::Wait
+    );
     assert!(matches!(
-        policy.on_attempt_failed(class(SendOutcome::Unknown, RetryAction::Retry)),
+        policy.on_attempt_failed(class(SendOutcome::Unknown, RetryAction::Retry), || false),
         RetryDecision::Pause(_)
     ));
 }
@@ -80,7 +100,8 @@ fn pauses_grow_and_stay_short() {
     let mut before = std::time::Duration::ZERO;
     for _ in 0..50 {
         policy.on_attempt_started();
-        let RetryDecision::Pause(pause) = policy.on_attempt_failed(class(SendOutcome::NeverSent, RetryAction::Retry))
+        let RetryDecision::Pause(pause) =
+            policy.on_attempt_failed(class(SendOutcome::NeverSent, RetryAction::Retry), || false)
         else {
             unreachable!("nothing is in flight")
         };
@@ -123,7 +144,7 @@ proptest! {
                 Event::Fails(outcome, action) => {
                     in_flight -= 1;
                     unknown |= outcome == SendOutcome::Unknown;
-                    policy.on_attempt_failed(class(outcome, action))
+                    policy.on_attempt_failed(class(outcome, action), || false)
                 }
                 Event::NoResponse { withdrawn } => {
                     in_flight -= i32::from(withdrawn);
@@ -150,7 +171,7 @@ proptest! {
         let mut policy = policy_with_one_attempt(CallKind::Read);
         for event in events {
             if let Event::Fails(outcome, action) = event {
-                policy.on_attempt_failed(class(outcome, action));
+                policy.on_attempt_failed(class(outcome, action), || false);
             }
             prop_assert!(!policy.maybe_applied(1));
         }
