@@ -8,7 +8,10 @@
 //! has passed to the old one may be lost. So is a read that only the leader answers.
 //! [`RetryPolicy`] decides; this file applies its decisions.
 
+use std::ops::ControlFlow::{self, Break, Continue};
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
 
 use bytes::{Bytes, BytesMut};
 use futures_util::future::join_all;
@@ -108,114 +111,34 @@ impl Transport {
         message: &Bytes,
         policy: &mut RetryPolicy,
     ) -> Outcome {
-        let mut attempts = InFlightAttempts::new(call.sent);
-        let mut last_failure = None;
-        let mut next = RetryDecision::Start;
-        // Since when nothing was sent or has arrived, once that is long; and a random number for the pause.
-        let mut silence = None;
-        let deadline = |attempts: &InFlightAttempts<'_, _>| match call.kind.is_expensive() && attempts.any_was_sent() {
-            true => Deadline::NEVER,
-            false => call.deadline,
-        };
+        let mut state = RetryState::new(self, call, method, message, policy);
         let needs_leader = !call.kind.is_read() && !method.is_raw;
-        let follows_leader = call.kind == CallKind::Repeatable || method.is_read_at_leader;
-        // Whether a new leader would get a copy, and the endpoints that this copy avoids.
-        let (mut awaits_leader, mut in_old_term) = (false, None);
         loop {
-            while matches!(next, RetryDecision::Start | RetryDecision::StartTwo) {
+            while state.is_attempt_due() {
                 if call.kind == CallKind::Write && self.0.router.shared.health().holds_back_writes() {
                     Box::pin(self.wait_until_writable(call.deadline)).await;
                 }
-                if deadline(&attempts).has_passed() {
-                    // Do not send after the deadline: the response could still arrive before the timer fires.
-                    return Outcome::Response(Err(deadline_error(call, policy, &attempts, last_failure)));
+                // Do not send after the deadline: the response could still arrive before the timer fires.
+                if let Break(outcome) = state.check_deadline() {
+                    return outcome;
                 }
-                let message = OutgoingBody::Message(message.clone());
-                if !attempts.is_empty() || last_failure.is_some() {
-                    self.monitor().metrics().record_retry(call.op);
-                }
-                let avoid = in_old_term.take().unwrap_or_else(|| attempts.endpoints());
-                attempts.start(Attempt::new(message, avoid, call.kind == CallKind::ReadAtStreamEndpoint), |attempt| {
-                    router::send_unary(&self.0.router, method, needs_leader, attempt)
-                });
-                policy.on_attempt_started();
-                silence = None;
-                next = if next == RetryDecision::StartTwo { RetryDecision::Start } else { RetryDecision::Wait };
+                state.start_attempt(|attempt| router::send_unary(&self.0.router, method, needs_leader, attempt));
             }
-            let wait = match next {
-                RetryDecision::Pause(pause) => jittered(pause),
-                // A failover follows a round trip after the verdict of the probe.
-                _ if silence.is_some() => SILENCE_TIMEOUT + QUICK_ROUND_TRIP / 5 + self.slowness(),
-                _ => SILENCE_TIMEOUT + self.slowness(),
-            };
-            let wait = deadline(&attempts).remaining().map_or(wait, |left| left.min(wait));
-            let silent_in_term = awaits_leader.then(|| attempts.term()).flatten();
-            tokio::select! {
+            let (wait, silent_in_term) = (state.time_to_wait(), state.silent_in_term());
+            let flow = tokio::select! {
                 biased;
-                (attempt, result) = attempts.next_finished() => {
-                    let status = match result {
-                        Ok(response) => {
-                            if call.kind == CallKind::Login {
-                                self.0.router.record_login(&attempt);
-                            }
-                            return Outcome::Response(Ok(response));
-                        }
-                        Err(status) => status,
-                    };
-                    let lacks_token = attempt.target().is_some_and(|target| target.lacks_token);
-                    let class = error_class::classify(&status).for_request(lacks_token);
-                    let token_may_work_elsewhere = || self.0.router.may_try_token_elsewhere(&attempt, status.message());
-                    next = policy.on_attempt_failed(class, token_may_work_elsewhere);
-                    if policy.maybe_applied(0)
-                        && let Some(sent) = call.sent
-                    {
-                        sent.store(true, Ordering::Relaxed);
-                    }
-                    if matches!(next, RetryDecision::Stop | RetryDecision::NewToken) {
-                        policy.on_attempts_dropped(attempts.withdraw_unsent_and_count_sent());
-                    }
-                    match next {
-                        RetryDecision::Stop => {
-                            let error = call.server_error(&status, policy.maybe_applied(0));
-                            return Outcome::Response(Err(with_size_detail(error, &status, message.len())));
-                        }
-                        RetryDecision::NewToken => {
-                            let version = attempt.target().map_or(self.token_version(), |target| target.token);
-                            return Outcome::StaleToken(version, status);
-                        }
-                        RetryDecision::Start | RetryDecision::StartTwo | RetryDecision::Wait | RetryDecision::Pause(_) => {
-                            tracing::debug!(
-                                target: LOG, op = call.op, why = error_class::root_message(&status), "retrying"
-                            );
-                            last_failure = Some(status);
-                        }
-                    }
-                }
+                (attempt, result) = state.attempts.next_finished() => match result {
+                    Ok(response) => Break(state.on_response(&attempt, response)),
+                    Err(status) => state.on_failure(&attempt, status),
+                },
                 others = self.wait_for_leader_after(silent_in_term) => {
-                    awaits_leader = false;
-                    in_old_term = Some(others);
-                    next = policy.on_no_response(attempts.make_room(true), true);
+                    state.on_new_leader(others);
+                    continue;
                 }
-                () = sleep(wait) => {
-                    if deadline(&attempts).has_passed() {
-                        return Outcome::Response(Err(deadline_error(call, policy, &attempts, last_failure)));
-                    }
-                    if let RetryDecision::Pause(_) = next {
-                        next = RetryDecision::Start;
-                        continue;
-                    }
-                    if attempts.any_has_progressed() {
-                        self.0.router.shared.health().record_slow_download(SuspendAwareInstant::now());
-                        (next, silence) = (RetryDecision::Wait, None);
-                        continue;
-                    }
-                    let silence = *silence.get_or_insert_with(|| (SuspendAwareInstant::now().minus(wait), fastrand::f64()));
-                    if follows_leader {
-                        awaits_leader = true;
-                        attempts.ask_for_term();
-                    }
-                    next = self.handle_silence(call, &mut attempts, policy, silence);
-                }
+                () = sleep(wait) => state.on_timer(wait),
+            };
+            if let Break(outcome) = flow {
+                return outcome;
             }
         }
     }
@@ -243,21 +166,169 @@ impl Transport {
             () = deadline.wait_until_passed() => {}
         }
     }
+}
 
-    /// Decides what follows if all attempts are silent.
-    fn handle_silence<F>(
-        &self,
-        call: &Call<'_>,
-        attempts: &mut InFlightAttempts<'_, F>,
-        policy: &mut RetryPolicy,
-        (since, jitter): (SuspendAwareInstant, f64),
-    ) -> RetryDecision {
+/// A long time in which nothing was sent, and nothing has arrived.
+#[derive(Clone, Copy)]
+struct Silence {
+    since: SuspendAwareInstant,
+    /// A random number for the pause before a copy.
+    jitter: f64,
+}
+
+/// One request while it has one token. A method that returns `Break` ends it.
+struct RetryState<'a, F> {
+    transport: &'a Transport,
+    call: &'a Call<'a>,
+    message: &'a Bytes,
+    policy: &'a mut RetryPolicy,
+    attempts: InFlightAttempts<'a, F>,
+    /// What is left to do of the policy's last decision.
+    next: RetryDecision,
+    last_failure: Option<Status>,
+    silence: Option<Silence>,
+    /// Whether it is copied for each new leader of etcd, once it is silent.
+    follows_leader: bool,
+    /// Whether a new leader would get a copy now.
+    awaits_leader: bool,
+    /// The endpoints that this copy avoids.
+    in_old_term: Option<Vec<EndpointId>>,
+}
+
+impl<'a, F: Future> RetryState<'a, F> {
+    fn new(
+        transport: &'a Transport,
+        call: &'a Call<'a>,
+        method: Method,
+        message: &'a Bytes,
+        policy: &'a mut RetryPolicy,
+    ) -> Self {
+        Self {
+            transport,
+            call,
+            message,
+            policy,
+            attempts: InFlightAttempts::new(call.sent),
+            next: RetryDecision::Start,
+            last_failure: None,
+            silence: None,
+            follows_leader: call.kind == CallKind::Repeatable || method.is_read_at_leader,
+            awaits_leader: false,
+            in_old_term: None,
+        }
+    }
+
+    fn is_attempt_due(&self) -> bool {
+        matches!(self.next, RetryDecision::Start | RetryDecision::StartTwo)
+    }
+
+    fn check_deadline(&self) -> ControlFlow<Outcome> {
+        if self.deadline().has_passed() { Break(Outcome::Response(Err(self.deadline_error()))) } else { Continue(()) }
+    }
+
+    fn start_attempt(&mut self, send: impl FnOnce(Arc<Attempt>) -> F) {
+        if !self.attempts.is_empty() || self.last_failure.is_some() {
+            self.transport.monitor().metrics().record_retry(self.call.op);
+        }
+        let message = OutgoingBody::Message(self.message.clone());
+        let avoid = self.in_old_term.take().unwrap_or_else(|| self.attempts.endpoints());
+        self.attempts.start(Attempt::new(message, avoid, self.call.kind == CallKind::ReadAtStreamEndpoint), send);
+        self.policy.on_attempt_started();
+        self.silence = None;
+        self.next = if self.next == RetryDecision::StartTwo { RetryDecision::Start } else { RetryDecision::Wait };
+    }
+
+    /// When to call [`on_timer`](Self::on_timer), unless something else happens first.
+    fn time_to_wait(&self) -> Duration {
+        let wait = match self.next {
+            RetryDecision::Pause(pause) => jittered(pause),
+            // A failover follows a round trip after the verdict of the probe.
+            _ if self.silence.is_some() => SILENCE_TIMEOUT + QUICK_ROUND_TRIP / 5 + self.transport.slowness(),
+            _ => SILENCE_TIMEOUT + self.transport.slowness(),
+        };
+        self.deadline().remaining().map_or(wait, |left| left.min(wait))
+    }
+
+    /// The raft term after which a leader is new to this request. None if a new leader would get no copy.
+    fn silent_in_term(&self) -> Option<u64> {
+        self.awaits_leader.then(|| self.attempts.term()).flatten()
+    }
+
+    fn on_response(&self, attempt: &Attempt, response: BytesMut) -> Outcome {
+        if self.call.kind == CallKind::Login {
+            self.transport.0.router.record_login(attempt);
+        }
+        Outcome::Response(Ok(response))
+    }
+
+    fn on_failure(&mut self, attempt: &Attempt, status: Status) -> ControlFlow<Outcome> {
+        let lacks_token = attempt.target().is_some_and(|target| target.lacks_token);
+        let class = error_class::classify(&status).for_request(lacks_token);
+        let token_may_work_elsewhere = || self.transport.0.router.may_try_token_elsewhere(attempt, status.message());
+        self.next = self.policy.on_attempt_failed(class, token_may_work_elsewhere);
+        if self.policy.maybe_applied(0)
+            && let Some(sent) = self.call.sent
+        {
+            sent.store(true, Ordering::Relaxed);
+        }
+        match self.next {
+            RetryDecision::Stop => {
+                self.abandon_attempts();
+                let error = self.call.server_error(&status, self.policy.maybe_applied(0));
+                Break(Outcome::Response(Err(with_size_detail(error, &status, self.message.len()))))
+            }
+            RetryDecision::NewToken => {
+                self.abandon_attempts();
+                let version = attempt.target().map_or(self.transport.token_version(), |target| target.token);
+                Break(Outcome::StaleToken(version, status))
+            }
+            RetryDecision::Start | RetryDecision::StartTwo | RetryDecision::Wait | RetryDecision::Pause(_) => {
+                tracing::debug!(target: LOG, op = self.call.op, why = error_class::root_message(&status), "retrying");
+                self.last_failure = Some(status);
+                Continue(())
+            }
+        }
+    }
+
+    /// `others` are the endpoints that have not reported the new leader.
+    fn on_new_leader(&mut self, others: Vec<EndpointId>) {
+        self.awaits_leader = false;
+        self.in_old_term = Some(others);
+        self.next = self.policy.on_no_response(self.attempts.make_room(true), true);
+    }
+
+    fn on_timer(&mut self, waited: Duration) -> ControlFlow<Outcome> {
+        self.check_deadline()?;
+        if let RetryDecision::Pause(_) = self.next {
+            self.next = RetryDecision::Start;
+        } else if self.attempts.any_has_progressed() {
+            self.transport.0.router.shared.health().record_slow_download(SuspendAwareInstant::now());
+            self.silence = None;
+        } else {
+            self.on_silence(waited);
+        }
+        Continue(())
+    }
+
+    fn on_silence(&mut self, waited: Duration) {
+        let begin = || Silence { since: SuspendAwareInstant::now().minus(waited), jitter: fastrand::f64() };
+        let silence = *self.silence.get_or_insert_with(begin);
+        if self.follows_leader {
+            self.awaits_leader = true;
+            self.attempts.ask_for_term();
+        }
+        self.next = self.decide_after(silence);
+    }
+
+    /// Asks the policy what follows if all attempts are silent.
+    fn decide_after(&mut self, Silence { since, jitter }: Silence) -> RetryDecision {
+        let Self { transport, call, attempts, policy, .. } = self;
         policy.on_attempts_withdrawn(attempts.handle_no_response());
         let Some(request) = attempts.as_slow_request(since).filter(|_| call.kind.is_expensive()) else {
             let are_overtaken = attempts.are_overtaken();
             return policy.on_no_response(attempts.make_room(false), are_overtaken);
         };
-        let (shared, now) = (&self.0.router.shared, SuspendAwareInstant::now());
+        let (shared, now) = (&transport.0.router.shared, SuspendAwareInstant::now());
         let is_queued = call.kind == CallKind::Snapshot && shared.health().is_downloading(now);
         if call.kind == CallKind::Snapshot && !is_queued {
             attempts.request_check(CheckReason::SilentSnapshot);
@@ -275,6 +346,25 @@ impl Transport {
         }
         policy.on_no_response(if should_copy { attempts.make_room(true) } else { 0 }, should_copy)
     }
+
+    fn abandon_attempts(&mut self) {
+        self.policy.on_attempts_dropped(self.attempts.withdraw_unsent_and_count_sent());
+    }
+
+    fn deadline(&self) -> Deadline {
+        if self.call.kind.is_expensive() && self.attempts.any_was_sent() { Deadline::NEVER } else { self.call.deadline }
+    }
+
+    /// The error when the deadline has passed, either with attempts in flight or in a pause after the last one failed.
+    fn deadline_error(&self) -> Error {
+        let maybe_applied = self.policy.maybe_applied(self.attempts.withdraw_unsent_and_count_sent());
+        let timed_out = || self.call.error(ErrorKind::DeadlineExceeded).with_maybe_applied(maybe_applied);
+        match &self.last_failure {
+            Some(status) if self.attempts.is_empty() => self.call.server_error(status, maybe_applied),
+            Some(cause) => timed_out().with_source(error_class::root_message(cause)),
+            None => timed_out().with_detail("no answer"),
+        }
+    }
 }
 
 /// Adds the size of the request and the name of the server's setting. etcd's own message names neither.
@@ -282,25 +372,5 @@ fn with_size_detail(error: Error, status: &Status, size: usize) -> Error {
     match error_class::exceeded_limit(status) {
         Some(limit) => error.with_detail(format!("the request has {size} bytes; {limit}")),
         None => error,
-    }
-}
-
-/// The error when the deadline has passed, either with attempts in flight or in a pause after the last one failed.
-fn deadline_error<F>(
-    call: &Call<'_>,
-    policy: &RetryPolicy,
-    attempts: &InFlightAttempts<'_, F>,
-    last_failure: Option<Status>,
-) -> Error {
-    let maybe_applied = policy.maybe_applied(attempts.withdraw_unsent_and_count_sent());
-    match last_failure {
-        Some(status) if attempts.is_empty() => call.server_error(&status, maybe_applied),
-        last_failure => {
-            let error = call.error(ErrorKind::DeadlineExceeded).with_maybe_applied(maybe_applied);
-            match last_failure {
-                Some(cause) => error.with_source(error_class::root_message(&cause)),
-                None => error.with_detail("no answer"),
-            }
-        }
     }
 }
