@@ -65,9 +65,11 @@ async fn the_documents_programs_compile_without_a_warning_and_do_what_they_say()
 async fn the_first_programs_print_the_error_and_fail_if_etcd_refuses_their_writes() {
     let server = Server::plain().await;
     server.client().await.alarm(AlarmAction::Activate, AlarmType::Nospace, None).await.expect("etcd is full");
-    let pages = [("README.md", "c"), ("docs/getting-started.md", "c"), ("docs/c-and-cpp.md", "c")];
-    for (page, language) in pages.into_iter().chain(has_cplusplus().then_some(("docs/getting-started.md", "cpp"))) {
-        let program = documents::blocks_of(page, language).into_iter().find(|block| block.runs).expect("a program");
+    let start = "docs/getting-started.md";
+    let places = [(start, "c", 0), (start, "c", 1), ("docs/c-and-cpp.md", "c", 0)];
+    for (page, language, index) in places.into_iter().chain(has_cplusplus().then_some((start, "cpp", 0))) {
+        let program =
+            documents::blocks_of(page, language).into_iter().filter(|block| block.runs).nth(index).expect("a program");
         let mut command = Command::new(compile_program(&program, language, &[]));
         let output = command.env("ENDPOINT", server.endpoint()).output().expect("it runs");
         assert_eq!(output.status.code(), Some(1), "{}: {output:?}", program.path_and_line);
