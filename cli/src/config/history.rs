@@ -16,6 +16,12 @@ pub(super) fn print_that_copies_remain(suggest: &Suggestions, name: &str) {
     print_message(&format!("copies of old values remain in the history of {name}; `{forget}` deletes them"));
 }
 
+/// For a new configuration, which has no old values yet.
+pub(super) fn print_that_history_starts(suggest: &Suggestions, name: &str) {
+    let forget = suggest.command("forget", name);
+    print_message(&format!("the history of {name} keeps copies of the values that you save; `{forget}` deletes them"));
+}
+
 /// Prints that a deleted configuration still has copies in its history, unless that was printed already or it has none.
 pub(super) async fn warn_of_remaining_copies(
     source: &EtcdSource,

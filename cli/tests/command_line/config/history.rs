@@ -56,6 +56,19 @@ async fn a_wrong_import_is_undone_byte_for_byte_after_a_compaction() {
 }
 
 #[tokio::test]
+async fn the_first_import_speaks_of_old_values_only_if_it_has_replaced_some() {
+    let (shell, folder) = (Shell::open().await, tempfile::tempdir().unwrap());
+    let file = folder.path().join("app.yaml").display().to_string();
+    fs::write(&file, "port: 2\n").unwrap();
+    let created = shell.config(&["import", "new", &file], 0).await;
+    assert!(created.err.contains("config forget new") && !created.err.contains("old values"), "{created:?}");
+
+    shell.config(&["set", "app", "port", "1", "--no-history"], 0).await;
+    let replaced = shell.config(&["import", "app", &file], 0).await;
+    assert!(replaced.err.contains("copies of old values remain"), "{replaced:?}");
+}
+
+#[tokio::test]
 async fn each_change_is_recorded_unless_asked_not_to_and_can_be_forgotten() {
     let shell = Shell::open().await.with_env("VISUAL", "").with_env("EDITOR", "sed -i s/2/3/");
     shell.config(&["set", "app", "password", "hush"], 0).await;
