@@ -11,6 +11,8 @@ use gocore_etcd_tests::python::Python;
 use gocore_etcd_tests::{Agent, Proxy, Server, eventually, needs};
 use tokio::time::sleep;
 
+const SCRIPT: &str = include_str!("../../../../examples/shell/drain.sh");
+
 fn block(language: &'static str, words: &str) -> String {
     blocks_of("docs/recipes.md", language).into_iter().find(|block| block.code.contains(words)).expect(words).code
 }
@@ -86,14 +88,14 @@ async fn a_program_stays_drained_after_its_restart_and_an_outage_changes_nothing
 #[tokio::test]
 async fn a_registered_command_stays_drained_after_its_restart_and_an_outage_changes_nothing() {
     let quickly = "--ttl 60s --check-interval 1s --check-failures 1 -- sleep 1000";
-    assert_it_can_be_drained(Path::new("sh"), &block("sh", "--check-command").replace("-- ./billing", quickly)).await;
+    assert_it_can_be_drained(Path::new("sh"), &SCRIPT.replace("-- ./billing", quickly)).await;
 }
 
 #[tokio::test]
 async fn a_registered_command_says_that_it_may_not_read_the_list() {
     let server = Server::with_restricted_user().await;
     server.grant_permission(Permission::read_write("/go-core/services/").with_prefix()).await;
-    let (auth, recipe) = (server.auth().unwrap(), block("sh", "--check-command").replace("./billing", "sleep 1000"));
+    let (auth, recipe) = (server.auth().unwrap(), SCRIPT.replace("./billing", "sleep 1000"));
     let script =
         format!("export ETCDCTL_USER={:?} ETCDCTL_PASSWORD={:?}; exec 2> log\n{recipe}", auth.user, auth.password);
     let (_instance, folder) = start_in_new_folder(&server.endpoint(), Path::new("sh"), &script);

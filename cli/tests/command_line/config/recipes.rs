@@ -1,4 +1,4 @@
-//! The scripts of docs/recipes.md that roll out a configuration.
+//! The scripts in examples/shell that roll out a configuration.
 
 use std::fs;
 use std::path::Path;
@@ -6,7 +6,6 @@ use std::process::Stdio;
 use std::time::Duration;
 
 use gocore_etcd_core::{Client, KvWatch, WatchOptions, WatchUpdate};
-use gocore_etcd_tests::documents::blocks_of;
 use gocore_etcd_tests::fixtures::WAIT_TIMEOUT;
 use gocore_etcd_tests::{Proxy, eventually};
 use tempfile::TempDir;
@@ -17,15 +16,17 @@ use super::instances::instance;
 use super::wait::{assert_exit, expire_last_report};
 use crate::shell::{Job, Shell};
 
-/// The script that contains `word`, and its folder. `smoke_test` is a shell command.
-fn recipe(shell: &Shell, word: &str, yaml: &str, smoke_test: &str, timeout: &str) -> (Command, TempDir) {
-    let script = blocks_of("docs/recipes.md", "sh").into_iter().find(|block| block.code.contains(word)).unwrap();
+const PIPELINE: &str = include_str!("../../../../examples/shell/pipeline.sh");
+const CANARY: &str = include_str!("../../../../examples/shell/canary.sh");
+
+/// The command that runs `script`, and its folder. `smoke_test` is a shell command.
+fn recipe(shell: &Shell, script: &str, yaml: &str, smoke_test: &str, timeout: &str) -> (Command, TempDir) {
     let folder = tempfile::tempdir().unwrap();
     fs::write(folder.path().join("billing.yaml"), yaml).unwrap();
     fs::write(folder.path().join("smoke-test"), smoke_test).unwrap();
     let bin = Path::new(env!("CARGO_BIN_EXE_gocore-etcd")).parent().unwrap();
     let mut sh = Command::new("sh");
-    let script = script.code.replace("./smoke-test", "sh smoke-test").replace("--bake 5s", "--bake 1s");
+    let script = script.replace("./smoke-test", "sh smoke-test").replace("--bake 5s", "--bake 1s");
     sh.args([
         "-c",
         &script.replace("--rollback-if-refused", &format!("--rollback-if-refused --wait-timeout {timeout}")),
@@ -36,8 +37,8 @@ fn recipe(shell: &Shell, word: &str, yaml: &str, smoke_test: &str, timeout: &str
 }
 
 /// Runs a [`recipe`], and returns its exit code.
-async fn run(shell: &Shell, word: &str, yaml: &str, smoke_test: &str) -> i32 {
-    let (mut sh, _folder) = recipe(shell, word, yaml, smoke_test, "30s");
+async fn run(shell: &Shell, script: &str, yaml: &str, smoke_test: &str) -> i32 {
+    let (mut sh, _folder) = recipe(shell, script, yaml, smoke_test, "30s");
     let finished = tokio::time::timeout(8 * WAIT_TIMEOUT, sh.output()).await.expect("it exits").unwrap();
     println!("{finished:?}");
     finished.status.code().unwrap()
@@ -50,7 +51,7 @@ async fn the_pipeline_undoes_only_its_own_change() {
     let manager = instance(&shell.client, &["billing"], 10).await;
     shell.until_reports("billing", 1).await;
     for (limit, smoke_test, code) in [(6, "true", 0), (6, "false", 1), (7, "false", 1), (50, "true", 1)] {
-        assert_eq!(run(&shell, "billing.yaml", &format!("limit: {limit}"), smoke_test).await, code, "{limit}");
+        assert_eq!(run(&shell, PIPELINE, &format!("limit: {limit}"), smoke_test).await, code, "{limit}");
         assert_eq!(shell.config(&["get", "billing"], 0).await.out, "limit: 6\n");
         assert_eq!(manager.get().limit, 6);
     }
@@ -65,7 +66,7 @@ async fn a_change_reaches_the_other_instances_only_if_the_first_ones_accept_it()
         let other = instance(&shell.client, &["billing"], 500).await;
         shell.until_reports("billing", 2).await;
         shell.until_reports("billing-canary", 1).await;
-        assert_eq!(run(&shell, "billing-canary", "", smoke_test).await, code);
+        assert_eq!(run(&shell, CANARY, "", smoke_test).await, code);
         assert_eq!((first.get().limit, other.get().limit), (limit, limit));
         let versions = shell.config(&["history", "billing", "--json"], 0).await.json();
         assert_eq!(versions.as_array().unwrap().len(), if code == 0 { 2 } else { 1 });
@@ -92,7 +93,7 @@ async fn until_changed(mut watch: KvWatch) {
 
 #[tokio::test]
 async fn both_recipes_clean_up_after_a_crash_a_timeout_and_a_cancelled_job() {
-    async fn scenario(word: &str, name: &str, fault: &str) {
+    async fn scenario(script: &str, name: &str, fault: &str) {
         let shell = Shell::open().await;
         shell.config(&["set", "billing", "limit", "5"], 0).await;
         let proxy = Proxy::start(shell.server.address());
@@ -108,7 +109,7 @@ async fn both_recipes_clean_up_after_a_crash_a_timeout_and_a_cancelled_job() {
             proxy.reset_and_refuse_connections();
         }
         let timeout = if fault == "timeout" { "2s" } else { "30s" };
-        let (mut sh, folder) = recipe(&shell, word, "limit: 200", "touch testing; exec sleep 1000", timeout);
+        let (mut sh, folder) = recipe(&shell, script, "limit: 200", "touch testing; exec sleep 1000", timeout);
         let mut job = Job::of(sh.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap());
         until_changed(saves).await;
         match fault {
@@ -117,7 +118,7 @@ async fn both_recipes_clean_up_after_a_crash_a_timeout_and_a_cancelled_job() {
                 let mut messages = String::new();
                 while !messages.contains(", pid ") {
                     let line = job.stderr_line().await;
-                    assert!(!line.is_empty(), "{word}: no instance was named: {messages}");
+                    assert!(!line.is_empty(), "{name}: no instance was named: {messages}");
                     messages += &line;
                 }
             }
@@ -133,11 +134,10 @@ async fn both_recipes_clean_up_after_a_crash_a_timeout_and_a_cancelled_job() {
         }
         assert_exit(&mut job, 1, "").await;
         let limit = shell.run(&["config", "get", name, "limit"]).await.out;
-        assert_eq!(limit, if name == "billing" { "5\n" } else { "" }, "{word}, {fault}");
+        assert_eq!(limit, if name == "billing" { "5\n" } else { "" }, "{name}, {fault}");
     }
-    let both = async |fault| {
-        tokio::join!(scenario("billing.yaml", "billing", fault), scenario("billing-canary", "billing-canary", fault))
-    };
+    let both =
+        async |fault| tokio::join!(scenario(PIPELINE, "billing", fault), scenario(CANARY, "billing-canary", fault));
     tokio::join!(both("crash"), both("timeout"));
     tokio::join!(both("cancelled in the wait"), both("cancelled in the test"));
 }
@@ -149,7 +149,7 @@ async fn a_value_after_which_the_canary_ends_reaches_no_other_instance() {
     let canary = instance(&shell.client, &["billing", "billing-canary"], 500).await;
     let _other = instance(&shell.client, &["billing"], 500).await;
     shell.until_reports("billing-canary", 1).await;
-    let (mut sh, _folder) = recipe(&shell, "billing-canary", "", "true", "5s");
+    let (mut sh, _folder) = recipe(&shell, CANARY, "", "true", "5s");
     let mut job = Job::of(sh.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap());
     eventually(WAIT_TIMEOUT, "the change", async || (canary.get().limit == 200).then_some(())).await;
     drop(canary);
