@@ -41,6 +41,22 @@ impl Client {
     /// The metrics of the client since it was created, in the text format of Prometheus (`text/plain; version=0.0.4`).
     /// Sends no request. Requests through [`Client::raw`] are not counted.
     /// [`ClientConfig::metric_label`](crate::ClientConfig::metric_label) adds constant labels.
+    ///
+    /// # Failed requests in etcd's own metrics and log
+    /// Once it has started, a healthy client causes no failed request and no warning in etcd. Its routine checks carry
+    /// its token, and never cause a login. Unless it uses etcd's gRPC proxy with passwords, these are the only
+    /// exceptions:
+    /// - etcd refuses a `Range` when a client connects to an etcd with users, or probes a member after a slow, failed
+    ///   or cancelled request, because probes have no token. If the client's certificate names no user, etcd also logs
+    ///   an error.
+    /// - etcd counts a cancelled `Watch` when a client closes, or starts a watch, a lock or a registration after its
+    ///   JWT was replaced. A watch stream can only be ended by cancelling it.
+    /// - If the JWT of a client that only watches has expired, etcd refuses a `Range` every 20 s, as for a probe.
+    ///   Simple tokens and client certificates avoid that.
+    /// - If the JWT of an open watch has expired, some patch releases of etcd before 3.7 log "invalid auth token" every
+    ///   3 s until any key is written.
+    /// - etcd shows "invalid auth token", followed by a login, when a client becomes busy and uses a member that has
+    ///   not seen its simple token for `--auth-token-ttl`. It also does if tokens last less than 30 s.
     pub fn metrics(&self) -> String {
         self.monitor().metrics().prometheus_text(&self.status(), &self.monitor().missing())
     }
