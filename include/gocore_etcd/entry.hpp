@@ -9,7 +9,8 @@
 #if __cplusplus >= 201703L
 GOCORE_ETCD_BEGIN
 
-/// A copy of a key with its value, revisions and lease.
+/// A copy of a key with its value, revisions and lease. `lease` is 0 if the key has none.
+/// etcd 3.7 also returns 0 if the key was read without its value.
 struct Entry {
     std::string key, value;
     int64_t create_revision = 0, mod_revision = 0, version = 0, lease = 0;

@@ -18,6 +18,7 @@ enum class Scope : int32_t {
 };
 
 /// What is read: keys and values, keys without their values, or only the number of keys.
+/// For keys without their values, etcd 3.7 returns 0 as the lease.
 enum class Content : int32_t {
     all = GOCORE_ETCD_CONTENT_ALL,
     keys = GOCORE_ETCD_CONTENT_KEYS,

@@ -106,9 +106,9 @@ class Range:
     """Which keys to read or delete, and how to read them. Created by :meth:`key`, :meth:`prefix` or :meth:`between`.
 
     ``limit``: the maximum number of keys, 0 for all. ``revision``: reads the state at this revision, 0 for the current
-    one. ``keys_only``: reads no values. ``count_only``: reads only the number of keys. ``serializable``: any member
-    may answer from its own data, without consulting the others. This also works while the cluster has no quorum, and
-    the response may be older than the last write.
+    one. ``keys_only``: reads no values; etcd 3.7 then returns 0 as the lease of each key. ``count_only``: reads only
+    the number of keys. ``serializable``: any member may answer from its own data, without consulting the others. This
+    also works while the cluster has no quorum, and the response may be older than the last write.
 
     ``order``: sorts by ``"key"``, ``"create_revision"``, ``"mod_revision"``, ``"version"`` or ``"value"``, ascending
     unless ``descending`` is set; or by creation with the ``"oldest"`` or the ``"newest"`` first. Keys that are equal in

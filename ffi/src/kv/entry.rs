@@ -74,7 +74,7 @@ pub extern "C" fn gocore_etcd_kv_entry_version(entry: *const gocore_etcd_kv_entr
     read_handle_or(entry, 0, |entry| entry.0.version)
 }
 
-/// The id of the key's lease. 0 if it has none.
+/// The id of the key's lease. 0 if it has none. etcd 3.7 also returns 0 if the key was read without its value.
 ///
 /// Ownership: borrows `entry`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.1.
 #[unsafe(no_mangle)]

@@ -18,7 +18,7 @@ pub const GOCORE_ETCD_SCOPE_BETWEEN: i32 = 2;
 
 /// Keys and values. This is the default.
 pub const GOCORE_ETCD_CONTENT_ALL: i32 = 0;
-/// Keys without their values.
+/// Keys without their values. etcd 3.7 then returns 0 as the lease of each key.
 pub const GOCORE_ETCD_CONTENT_KEYS: i32 = 1;
 /// Only the number of keys.
 pub const GOCORE_ETCD_CONTENT_COUNT: i32 = 2;

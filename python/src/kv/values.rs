@@ -108,7 +108,7 @@ value! {
         mod_revision: i64 = "int",
         /// How often it was put since its creation, including the creation.
         version: i64 = "int",
-        /// The lease that it is attached to; 0 for none.
+        /// The lease that it is attached to; 0 for none. etcd 3.7 also returns 0 for a key read without its value.
         lease: i64 = "int",
     }
 }

@@ -19,7 +19,7 @@ pub struct KeyValue {
     pub mod_revision: i64,
     /// How often the key was put since its creation, including the creation.
     pub version: i64,
-    /// The id of the key's lease. 0 if it has none.
+    /// The id of the key's lease. 0 if it has none. etcd 3.7 also returns 0 if the key was read with `keys_only`.
     pub lease: i64,
 }
 

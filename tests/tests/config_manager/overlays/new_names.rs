@@ -91,7 +91,7 @@ async fn a_new_entry_of_a_typed_map_keeps_its_whole_name() {
     assert_merged(Settings::default(), &rows).await;
 }
 
-/// The table of docs/settings.md, each row followed by its advice.
+/// Rows of the table in the documentation of `Manager`, each followed by its advice.
 #[tokio::test]
 async fn ambiguous_names_have_the_documented_result() {
     let rows = [
