@@ -12,10 +12,10 @@ validation:
 nav:
   - Manual:
       - Overview: index.md
-      - Start: [getting-started.md, installing.md, connecting.md]
+      - Start: [getting-started.md, installing.md, concepts.md, connecting.md]
       - Guides:
           [keys.md, locks.md, jobs.md, elections.md, services.md, settings.md, configuration.md, command-line.md, testing.md, recipes.md]
-      - In production: [errors.md, deployment.md, monitoring.md, performance.md]
+      - In production: [troubleshooting.md, errors.md, deployment.md, monitoring.md, performance.md]
       - Languages: [python.md, c-and-cpp.md, rust.md, other-languages.md]
       - Background: [comparison.md, migrating.md, python-etcd3.md, storage-format.md]
 
