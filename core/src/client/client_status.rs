@@ -44,8 +44,7 @@ impl Client {
     ///
     /// # Failed requests in etcd's own metrics and log
     /// Once it has started, a healthy client causes no failed request and no warning in etcd. Its routine checks carry
-    /// its token, and never cause a login. Unless it uses etcd's gRPC proxy with passwords, these are the only
-    /// exceptions:
+    /// its token, and never cause a login. The exceptions follow; etcd's gRPC proxy with passwords causes more.
     /// - etcd refuses a `Range` when a client connects to an etcd with users, or probes a member after a slow, failed
     ///   or cancelled request, because probes have no token. If the client's certificate names no user, etcd also logs
     ///   an error.
@@ -56,7 +55,7 @@ impl Client {
     /// - If the JWT of an open watch has expired, some patch releases of etcd before 3.7 log "invalid auth token" every
     ///   3 s until any key is written.
     /// - etcd shows "invalid auth token", followed by a login, when a client becomes busy and uses a member that has
-    ///   not seen its simple token for `--auth-token-ttl`. It also does if tokens last less than 30 s.
+    ///   not seen its simple token for `--auth-token-ttl`. The same happens if tokens last less than 30 s.
     pub fn metrics(&self) -> String {
         self.monitor().metrics().prometheus_text(&self.status(), &self.monitor().missing())
     }
