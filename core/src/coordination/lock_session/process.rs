@@ -30,7 +30,9 @@ impl Process {
             let path = std::env::current_exe().unwrap_or_default();
             path.file_name().unwrap_or_default().to_string_lossy().into_owned()
         });
-        Self { host: host::name(), pid: std::process::id(), program, since: unix_seconds() }
+        // A seed of the simulation must give the same messages in every process.
+        let pid = if cfg!(simulation) { 1 } else { std::process::id() };
+        Self { host: host::name(), pid, program, since: unix_seconds() }
     }
 
     /// Sets the name of this program, in place of that of its executable. Only the first call has an effect.
