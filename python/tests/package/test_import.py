@@ -29,7 +29,8 @@ def run_python(code):
 
 @pytest.mark.parametrize("statement", ALLOWED_IMPORTS)
 def test_the_import_loads_only_what_is_fast(statement):
-    before = f"import sys, {ALLOWED_IMPORTS[statement]}; known = set(sys.modules)"
+    # Types are quoted so that their modules need not be imported. In Python 3.15, `typing` imports more for the first.
+    before = f"import sys, {ALLOWED_IMPORTS[statement]}; typing.ForwardRef('Leader'); known = set(sys.modules)"
     loaded = run_python(f"{before}; {statement}; print(*set(sys.modules) - known)")
     assert [name for name in loaded if not name.startswith("gocore_etcd")] == []
     assert LAZY_MODULES.isdisjoint(loaded)
