@@ -71,7 +71,9 @@ fn instrumented_files(variables: &[(&str, PathBuf)]) -> Result<Vec<String>> {
         python.args(["python", "-c", "from gocore_etcd import _native; print(_native.__file__, end='')"]);
         files.push(output_of(python.envs(variables.to_vec()))?);
     }
-    files.sort_unstable();
+    // The libraries come first: llvm-cov takes the first function of a name, and the unit tests of the C library have
+    // unused copies of its exported ones.
+    files.sort_by_key(|file| (!file.ends_with(".so"), file.clone()));
     files.dedup();
     Ok(files)
 }
