@@ -17,6 +17,7 @@
 //!   flags come from `cli/src/test_server/launch.rs`, which `gocore-etcd test-server` uses too
 //! - [`cluster`]: several members, with a proxy in front of each client port and each peer port
 //! - [`proxy`]: a TCP proxy that forwards, delays, refuses, drops, holds back one direction, or resets
+//! - [`relay`]: a gRPC relay that counts, changes or fails single requests
 //! - [`grpc_proxy`]: etcd's gRPC proxy; [`balancer`]: nginx, HAProxy and a minimal load balancer
 //! - [`conformance`]: the responses that every etcd must give, and so must the simulation's model of etcd
 //! - [`metrics`]: a server's metrics: requests by method, proposals
@@ -61,6 +62,7 @@ mod port;
 pub mod process;
 pub mod prometheus;
 pub mod proxy;
+pub mod relay;
 mod runtime;
 pub mod seed;
 pub mod server;

@@ -4,7 +4,7 @@
 use std::time::Duration;
 
 use gocore_etcd_core::{Client, ClientConfig, ErrorKind};
-use gocore_etcd_tests::{Auth, Etcd, Log, Server, ServerOptions, eventually, skip_or_fail_in_ci};
+use gocore_etcd_tests::{Auth, Etcd, Log, Server, ServerOptions, eventually, needs_etcd, skip_or_fail_in_ci};
 use tokio::task::JoinSet;
 use tokio::time::{sleep, timeout};
 
@@ -164,4 +164,19 @@ async fn a_refusal_names_the_byte_order_mark_of_a_password_file() {
     }
     server.client().await.user_change_password(auth.user.as_str(), marked).await.expect("changed");
     drop(connect_with(config).await);
+}
+
+/// etcd ends the whole keep-alive stream at a lease with a key that the user may not write.
+#[tokio::test]
+async fn a_lease_whose_renewal_is_denied_does_not_take_the_others_with_it() {
+    const LEASE_TTL: Duration = Duration::from_secs(12);
+    needs_etcd!("3.7.0", "renewals that need the permission for the lease's keys");
+    let server = Server::start(ServerOptions::new().auth(Auth::simple(Duration::from_secs(300)))).await;
+    let (ours, log) = (client_of_user(&server).await, Log::capture("warn"));
+    let (other, denied) = (ours.lease(LEASE_TTL).await.expect("lease"), ours.lease(LEASE_TTL).await.expect("lease"));
+    let under_lease = etcd_client::PutOptions::new().with_lease(denied.id());
+    server.client().await.put("/forbidden", "", Some(under_lease)).await.expect("root may");
+    log.until(2 * LEASE_TTL, &["renewed alone", &format!("{:x}", denied.id())]).await;
+    timeout(3 * LEASE_TTL, denied.loss()).await.expect("it expires");
+    assert!(other.is_alive(), "the older lease has outlived its first TTL");
 }

@@ -21,6 +21,7 @@ mod login;
 mod monitoring;
 mod ordinary;
 mod outage;
+mod rare_responses;
 mod raw;
 mod readme;
 mod roles;

@@ -93,3 +93,12 @@ async fn raw_streams_and_calls_work_after_close() {
     let response = timeout(WAIT_TIMEOUT, watch.message()).await.expect("in time").expect("no error");
     assert_eq!(response.expect("the stream continues").events().len(), 1);
 }
+
+#[tokio::test]
+async fn a_raw_call_of_a_lazy_client_reports_a_wrong_password() {
+    let auth = Auth::simple(Duration::from_secs(300));
+    let server = Server::start(ServerOptions::new().auth(auth.clone())).await;
+    let client = connect_with(ClientConfig::new([server.endpoint()]).user(&auth.user, "wr0ng").lazy(true)).await;
+    let error = format!("{:?}", client.raw().get("/go-core/k", None).await.expect_err("no token"));
+    assert!(error.contains("code: Unauthenticated") && !error.contains("wr0ng"), "{error}");
+}
