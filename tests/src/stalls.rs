@@ -72,7 +72,9 @@ impl Stalls {
     /// Describes a stall, if there was one.
     fn finish(self) -> Option<String> {
         let longest = self.probes.into_inner().into_iter().filter_map(Probe::finish).max();
-        self.recorded.into_inner().or(longest.map(|time| format!("etcd or the machine has stalled for {time:.1?}")))
+        self.recorded
+            .into_inner()
+            .or(longest.map(|time| format!("etcd or the machine has stalled for at least {time:.1?}")))
     }
 }
 

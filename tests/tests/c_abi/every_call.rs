@@ -259,10 +259,16 @@ async fn closing_succeeds_when_etcd_comes_back() {
 
 #[tokio::test]
 async fn every_call_names_a_denial_and_its_key() {
-    assert_no_deviations(all_calls(), async |group| {
+    // Only the calls that keep trying need a short timeout. On a busy machine, all calls together would not fit into it.
+    let keeps_trying = |call: &(String, Kind, Permission)| call.2 == Permission::AwaitedUntilTimeout;
+    let groups = all_calls().flat_map(|Group { api, calls }| {
+        <[_; 2]>::from(calls.into_iter().partition(keeps_trying)).map(|calls| Group { api, calls })
+    });
+    assert_no_deviations(groups, async |group| {
+        let timeout = if group.calls.iter().all(keeps_trying) { 5 * SHORT_TIMEOUT } else { LONG_TIMEOUT };
         let auth = Auth::simple(Duration::from_secs(600));
         let server = Server::start(ServerOptions::new().auth(auth.clone())).await;
-        let mut calls = Calls::prepare(group, &[server.endpoint()], Some(&auth), 5 * SHORT_TIMEOUT, "").await;
+        let mut calls = Calls::prepare(group, &[server.endpoint()], Some(&auth), timeout, "").await;
         server.client().await.user_revoke_role(auth.user.as_str(), auth.user.as_str()).await.expect("revoked");
         calls.start().await;
         let is_right = |it: &Outcome| match it.permission {

@@ -7,7 +7,7 @@ use std::time::Duration;
 use futures_util::future::join_all;
 use gocore_etcd_tests::agents::Program;
 use gocore_etcd_tests::fixtures::{event_time, watch_deletion};
-use gocore_etcd_tests::{Agent, Etcd, Proxy, Server, clock, not_checked, seed};
+use gocore_etcd_tests::{Agent, Etcd, Proxy, Server, clock, not_checked, repeat_if_stalled, seed};
 use serde_json::json;
 use tokio::task::JoinHandle;
 use tokio::time::{sleep, timeout};
@@ -36,13 +36,24 @@ async fn deleted_at(deleted: JoinHandle<Duration>) -> Duration {
 /// The fault is a black hole: a proxy that silently stops forwarding the holder's traffic.
 #[tokio::test]
 async fn a_holder_in_a_black_hole_knows_before_the_server_gives_the_lock_away() {
-    let server = Server::plain().await;
+    // The holder is only 50 ms ahead of etcd, so its callback is late if a thread waits that long for a processor. The
+    // measurement pauses for another 50 ms between its requests.
+    const MAX_STALL: Duration = Duration::from_millis(100);
+    repeat_if_stalled(async |stalls| {
+        let server = Server::plain().await;
+        stalls.watch_with_limit(&server, MAX_STALL);
+        assert_holders_know_first(&server).await;
+    })
+    .await;
+}
+
+async fn assert_holders_know_first(server: &Server) {
     let mut rng = seed::rng("black hole");
     // The fault begins at any moment between two renewals.
     let moments = agent_programs().iter().map(|program| (program, TTL.mul_f64(rng.f64())));
     let verdicts = join_all(moments.map(async |(program, moment)| {
         let proxy = Proxy::start(server.address());
-        let (mut holder, deleted) = holder(program, proxy.endpoint(), &server).await;
+        let (mut holder, deleted) = holder(program, proxy.endpoint(), server).await;
         sleep(moment).await;
         let fault = clock::boottime();
         proxy.black_hole();
