@@ -42,7 +42,7 @@ markdown_extensions:
   - def_list
   - tables
   - toc: { permalink: true, toc_depth: 3 }
-  - pymdownx.highlight
+  - pymdownx.highlight: { pygments_lang_class: true }
   - pymdownx.tabbed: { alternate_style: true }
   - pymdownx.superfences:
       custom_fences:
@@ -55,7 +55,7 @@ plugins:
   - offline
   - search:
       # Names are split into their words, so that "tls" finds gocore_etcd_tls_config and TlsConfig.
-      separator: '[\s\-_,:;!=\[\]()"`/]+|\.(?!\d)|&[lg]t;|(?!\b)(?=[A-Z][a-z])'
+      separator: '[\s\-_,:;!?=\[\]()"`/]+|\.(?!\d)|&[lg]t;|(?!\b)(?=[A-Z][a-z])'
   - mkdocstrings:
       enable_inventory: true
       handlers:
