@@ -16,6 +16,12 @@ from support.helpers import doc_code_block, enable_auth
 PYTEST_FLAGS = ["-p", "no:cacheprovider", "-p", "no:xdist", "-q"]
 
 
+@pytest.fixture(autouse=True)
+def inner_pytest_without_our_options(monkeypatch):
+    """Keep a selection such as ``-k`` from reaching the runs of pytest that these tests start."""
+    monkeypatch.delenv("PYTEST_ADDOPTS", raising=False)
+
+
 @pytest.fixture
 def run_pytest(tmp_path):
     """Run tests as a user does, in a folder of their own. Return the exit code and the output."""
