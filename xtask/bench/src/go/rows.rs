@@ -138,6 +138,17 @@ pub(crate) const ROWS: &[Row] = &[
         ],
     },
     Row {
+        name: "small_restart",
+        setup_command: None,
+        count: 150,
+        kind: Kind::Restart,
+        lines: &[
+            Metric { name: "restart under 150 programs, logins of each", unit: Unit::Count, targets: [None, None] },
+            Metric { name: "…, leases lost of 300", unit: Unit::Count, targets: [None, None] },
+            Metric { name: "…, time until all are back", unit: Unit::Seconds, targets: [None, None] },
+        ],
+    },
+    Row {
         name: "restart",
         setup_command: None,
         count: 300,
