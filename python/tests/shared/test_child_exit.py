@@ -6,7 +6,7 @@ import sys
 import pytest
 
 PROGRAM = """
-import multiprocessing, signal, sys, time
+import contextlib, multiprocessing, signal, sys, time
 from concurrent.futures import ThreadPoolExecutor
 from gocore_etcd import Client, config
 from gocore_etcd._internal.shared import lifetime
@@ -18,7 +18,11 @@ def write():
     lock.put(client.key("late"), "")
 
 def later(work):
-    time.sleep(0.2)  # the target returns, and the client stays open
+    # An executor refuses work once the target has returned and the process waits for its threads.
+    with contextlib.suppress(RuntimeError):
+        while True:
+            pool.submit(int)
+            time.sleep(0.01)
     work()
 
 def child(endpoint, prefix):
