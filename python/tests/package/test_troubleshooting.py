@@ -35,7 +35,7 @@ def quotes_by_test():
     for line in PAGE.read_text(encoding="utf-8").splitlines():
         if line.lstrip().startswith("```"):
             is_in_block = not is_in_block
-        elif is_in_block:
+        elif is_in_block and line:
             quotes.setdefault(name, []).append(line)
         elif line.startswith("#"):
             name = "_".join(["test", *re.findall(r"\w+", line.lower())])
@@ -156,7 +156,7 @@ def test_my_lock_is_not_released(client, other_client, expect_quotes):
         expect_quotes(lambda: client.lock("cleanup", timeout=SHORT_TIMEOUT))
 
 
-def test_my_lock_is_released_too_early(client, expect_quotes):
+def test_my_lock_ends_too_early(client, expect_quotes):
     client.try_lock("cleanup")
     expect_quotes()
 
