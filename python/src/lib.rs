@@ -109,6 +109,8 @@ mod _native {
     #[pymodule_export]
     use crate::shared::interpreter::is_main_interpreter;
     #[pymodule_export]
+    use crate::shared::job_queue::JobQueue;
+    #[pymodule_export]
     use crate::shared::log::Log;
     #[pymodule_export]
     use crate::shared::loop_inbox::Inbox;

@@ -10,6 +10,7 @@ pub(crate) mod error;
 pub(crate) mod event_stream;
 pub(crate) mod interpreter;
 pub(crate) mod interpreter_gate;
+pub(crate) mod job_queue;
 pub(crate) mod log;
 pub(crate) mod loop_inbox;
 pub(crate) mod operation;

@@ -61,6 +61,28 @@ def test_the_child_notices_the_fork_whatever_it_does_first(script, first, then):
     assert script.run(FORK + first + then) == (0, PARENT_IS_UNHARMED, "")
 
 
+# Since 3.13, Python keeps the threads that wait for its locks in a hash table, with entries on their stacks. These
+# threads get the stacks of the parent's threads and overwrite them. Then there is a wait in each bucket of the table.
+WAIT_FOR_MANY_LOCKS = """
+def overwrite_stack(depth):
+    return list(map(overwrite_stack, [depth - 1])) if depth else together.wait()
+
+together = threading.Barrier(8)
+threads = [threading.Thread(target=overwrite_stack, args=[100]) for _ in range(8)]
+for thread in threads:
+    thread.start()
+for thread in threads:
+    thread.join()
+for lock in [threading.Lock() for _ in range(3000)]:
+    with lock:
+        lock.acquire(timeout=1e-4)
+"""
+
+
+def test_the_idle_threads_of_the_parent_leave_the_locks_of_the_child_intact(script):
+    assert script.run(FORK + WAIT_FOR_MANY_LOCKS) == (0, PARENT_IS_UNHARMED, "")
+
+
 def test_a_manager_of_the_parent_warns_once(script):
     code, _, err = script.run(FORK + "settings.get(), settings.get()")
     assert (code, err.count("made before a fork")) == (0, 1)

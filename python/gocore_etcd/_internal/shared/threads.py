@@ -10,7 +10,6 @@ import _thread
 import sys
 import threading
 import time
-from _queue import Empty, SimpleQueue  # gevent and eventlet replace those in `queue`
 from _thread import TIMEOUT_MAX, RLock  # these two are never replaced
 from contextlib import suppress
 from contextvars import Context
@@ -23,10 +22,8 @@ if TYPE_CHECKING:
 __all__ = [
     "IS_FREE_THREADED",
     "WAKE_INTERVAL",
-    "Empty",
     "OneShotEvent",
     "RLock",
-    "SimpleQueue",
     "Thread",
     "disown",
     "sleep",

@@ -1,0 +1,58 @@
+//! The queue at which the idle threads of `pool.py` wait.
+//!
+//! Python's own queues and locks do not suit a thread that waits for the life of the process. Since 3.13, they link the
+//! stack of each waiting thread into one table, which a fork without Python's hooks, as in uWSGI, does not clear. The
+//! child reuses that stack for a new thread, and then crashes or hangs at an unrelated lock.
+
+use std::collections::VecDeque;
+use std::mem;
+use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
+
+use pyo3::exceptions::PyTimeoutError;
+use pyo3::prelude::*;
+
+use crate::shared::dispatcher_queue::Queue;
+use crate::shared::interpreter_gate::{InterpreterGate, without_gil};
+
+/// Passes each job to one thread, the oldest first. A forked child must create a new queue.
+#[pyclass(frozen, module = "gocore_etcd._native")]
+pub(crate) struct JobQueue {
+    jobs: Mutex<VecDeque<Py<PyAny>>>,
+    has_jobs: Condvar,
+    gate: Arc<InterpreterGate>,
+}
+
+impl JobQueue {
+    fn jobs(&self) -> MutexGuard<'_, VecDeque<Py<PyAny>>> {
+        self.jobs.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    fn wait(&self, timeout: Duration) -> Option<Py<PyAny>> {
+        let waited = self.has_jobs.wait_timeout_while(self.jobs(), timeout, |jobs| jobs.is_empty());
+        waited.unwrap_or_else(PoisonError::into_inner).0.pop_front()
+    }
+}
+
+#[pymethods]
+impl JobQueue {
+    /// A wait that ends after `answers.abandon_waiters` never returns.
+    #[new]
+    fn new(answers: &Queue) -> Self {
+        Self { jobs: Mutex::default(), has_jobs: Condvar::new(), gate: answers.gate.clone() }
+    }
+
+    fn put(&self, job: Py<PyAny>) {
+        self.jobs().push_back(job);
+        self.has_jobs.notify_one();
+    }
+
+    /// Waits for a job. With `nanos`, it raises `TimeoutError` after that time.
+    fn take(&self, py: Python<'_>, nanos: Option<u64>) -> PyResult<Py<PyAny>> {
+        let timeout = nanos.map_or(Duration::MAX, Duration::from_nanos);
+        // A thread that finds a job keeps the GIL.
+        let ready = self.jobs().pop_front();
+        let job = ready.or_else(|| without_gil(py, &self.gate, || self.wait(timeout), mem::forget));
+        job.ok_or_else(|| PyTimeoutError::new_err(()))
+    }
+}
