@@ -16,21 +16,34 @@ use crate::shared::dispatcher_queue::Queue;
 use crate::shared::interpreter_gate::{InterpreterGate, without_gil};
 
 /// Passes each job to one thread, the oldest first. A forked child must create a new queue.
+///
+/// It wakes the thread that began to wait last, so that threads that are not needed reach their timeout.
 #[pyclass(frozen, module = "gocore_etcd._native")]
 pub(crate) struct JobQueue {
-    jobs: Mutex<VecDeque<Py<PyAny>>>,
-    has_jobs: Condvar,
+    state: Mutex<State>,
     gate: Arc<InterpreterGate>,
 }
 
+#[derive(Default)]
+struct State {
+    jobs: VecDeque<Py<PyAny>>,
+    /// One for each waiting thread, the newest last. As many of the newest as there are jobs have been woken.
+    waiters: Vec<Arc<Condvar>>,
+}
+
 impl JobQueue {
-    fn jobs(&self) -> MutexGuard<'_, VecDeque<Py<PyAny>>> {
-        self.jobs.lock().unwrap_or_else(PoisonError::into_inner)
+    fn state(&self) -> MutexGuard<'_, State> {
+        self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     fn wait(&self, timeout: Duration) -> Option<Py<PyAny>> {
-        let waited = self.has_jobs.wait_timeout_while(self.jobs(), timeout, |jobs| jobs.is_empty());
-        waited.unwrap_or_else(PoisonError::into_inner).0.pop_front()
+        let waiter = Arc::new(Condvar::new());
+        let mut state = self.state();
+        state.waiters.push(waiter.clone());
+        let waited = waiter.wait_timeout_while(state, timeout, |state| state.jobs.is_empty());
+        let (mut state, _) = waited.unwrap_or_else(PoisonError::into_inner);
+        state.waiters.retain(|other| !Arc::ptr_eq(other, &waiter));
+        state.jobs.pop_front()
     }
 }
 
@@ -39,19 +52,24 @@ impl JobQueue {
     /// A wait that ends after `answers.abandon_waiters` never returns.
     #[new]
     fn new(answers: &Queue) -> Self {
-        Self { jobs: Mutex::default(), has_jobs: Condvar::new(), gate: answers.gate.clone() }
+        Self { state: Mutex::default(), gate: answers.gate.clone() }
     }
 
     fn put(&self, job: Py<PyAny>) {
-        self.jobs().push_back(job);
-        self.has_jobs.notify_one();
+        let mut state = self.state();
+        let waiter = state.waiters.iter().nth_back(state.jobs.len()).cloned();
+        state.jobs.push_back(job);
+        drop(state);
+        if let Some(waiter) = waiter {
+            waiter.notify_one();
+        }
     }
 
     /// Waits for a job. With `nanos`, it raises `TimeoutError` after that time.
     fn take(&self, py: Python<'_>, nanos: Option<u64>) -> PyResult<Py<PyAny>> {
         let timeout = nanos.map_or(Duration::MAX, Duration::from_nanos);
         // A thread that finds a job keeps the GIL.
-        let ready = self.jobs().pop_front();
+        let ready = self.state().jobs.pop_front();
         let job = ready.or_else(|| without_gil(py, &self.gate, || self.wait(timeout), mem::forget));
         job.ok_or_else(|| PyTimeoutError::new_err(()))
     }

@@ -226,3 +226,28 @@ def test_threads_are_added_while_all_handlers_are_blocked():
     all_running.wait()
     with pool._lock:
         assert pool._threads == count
+
+
+def test_the_threads_of_a_burst_end_although_single_jobs_keep_coming(monkeypatch, until):
+    monkeypatch.setattr(_pool, "IDLE_TIMEOUT", 1.0)
+    pool, burst = _pool.Pool(), 8
+    all_running, ran_on = threading.Barrier(burst + 1, timeout=60), queue.SimpleQueue()
+
+    def wait_for_the_others():
+        ran_on.put(threading.current_thread())
+        all_running.wait()
+
+    def most_have_ended_after_another_job():
+        done = threading.Event()
+        pool.submit(done.set)
+        assert done.wait(60)
+        return sum(thread.is_alive() for thread in threads) <= 2
+
+    try:
+        for _ in range(burst):
+            pool.submit(wait_for_the_others)
+        all_running.wait()
+        threads = [ran_on.get_nowait() for _ in range(burst)]
+        until(most_have_ended_after_another_job, "the end of the idle threads")
+    finally:
+        pool.stop(60)
