@@ -63,7 +63,10 @@ def test_the_child_notices_the_fork_whatever_it_does_first(script, first, then):
 
 # Since 3.13, Python keeps the threads that wait for its locks in a hash table, with entries on their stacks. These
 # threads get the stacks of the parent's threads and overwrite them. Then there is a wait in each bucket of the table.
+# Queues use that table too. A lock of free-threaded Python first yields the processor, which is slow on a busy machine.
 WAIT_FOR_MANY_LOCKS = """
+import contextlib, queue
+
 def overwrite_stack(depth):
     return list(map(overwrite_stack, [depth - 1])) if depth else together.wait()
 
@@ -73,9 +76,11 @@ for thread in threads:
     thread.start()
 for thread in threads:
     thread.join()
-for lock in [threading.Lock() for _ in range(3000)]:
-    with lock:
-        lock.acquire(timeout=1e-4)
+BUCKETS = 257  # as in CPython's parking_lot.c
+queues = [queue.SimpleQueue() for _ in range(3000)]
+for empty in {id(each) % BUCKETS: each for each in queues}.values():
+    with contextlib.suppress(queue.Empty):
+        empty.get(timeout=1e-4)
 """
 
 
