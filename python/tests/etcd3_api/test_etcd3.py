@@ -252,10 +252,20 @@ def test_the_watches_of_one_host_continue_at_another_member_or_warn(etcd_cluster
 
 def test_the_first_call_of_a_callback_follows_its_watch_to_another_member(etcd_cluster, until):
     given, other, _ = etcd_cluster.endpoints
-    with connect(given, timeout=3) as old, connect(other, timeout=60) as writer:
-        until(lambda: old.get("/k"))
-        values = queue.Queue()
+    values = queue.Queue()
+
+    # A watch that starts late may choose another member. It would then not notice that the given one stops.
+    def watch_at_the_given_member():
+        until(lambda: watcher_count(given) == 0)
+        old = connect(given, timeout=3)
+        old.get("/k")
         old.add_watch_callback("/k", lambda _: values.put(old.get("/k")[0]))
+        if watcher_count(given) == 1:
+            return old
+        old.close()
+        return None
+
+    with until(watch_at_the_given_member), connect(other, timeout=60) as writer:
         etcd_cluster.stop(given)
         try:
             etcd_cluster.leader()
