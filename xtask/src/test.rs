@@ -21,6 +21,8 @@ use crate::simulate;
 const ALL: &str = "--all";
 /// The flag of a test program that runs these tests.
 const INCLUDE_IGNORED: &str = "--include-ignored";
+/// The flag that runs one test at a time. Some faults show only on an idle machine, where etcd answers at once.
+const SERIAL: &str = "--serial";
 
 /// How many tests run at the same time. More than there are cores, because tests mostly wait, for example for a lease
 /// to expire or a leader to be elected.
@@ -30,16 +32,37 @@ pub(crate) const THREADS: &str = "6";
 /// `--all`, three of them share the cores, and one builds the library with sanitizers.
 const TIMEOUT_COMMAND: [&str; 4] = ["timeout", "--foreground", "--kill-after=10", "4500"];
 
+/// How much runs at the same time.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+struct Parallelism {
+    programs: usize,
+    /// The tests of each program. With one, pytest also uses one process.
+    threads: &'static str,
+}
+
+impl Parallelism {
+    fn of(is_serial: bool, runs_all_programs: bool) -> Self {
+        match (is_serial, runs_all_programs) {
+            (true, _) => Self { programs: 1, threads: "1" },
+            // The last tests of most programs only wait, which leaves the CPU idle.
+            (false, true) => Self { programs: 3, threads: "4" },
+            (false, false) => Self { programs: 1, threads: THREADS },
+        }
+    }
+}
+
 pub(crate) fn run(args: &[String]) -> Result<ExitCode> {
     let all = env::var_os("GOCORE_ETCD_ALL").is_some() || args.iter().any(|arg| arg == ALL);
-    let args: Vec<_> = args.iter().filter(|arg| *arg != ALL).cloned().collect();
+    let is_serial = args.iter().any(|arg| arg == SERIAL);
+    let args: Vec<_> = args.iter().filter(|arg| *arg != ALL && *arg != SERIAL).cloned().collect();
+    let parallelism = Parallelism::of(is_serial, args.is_empty());
     let Etcd { path, description: etcd } = Etcd::find()?;
     println!("{etcd}");
     let report_dir = tempfile::tempdir()?;
     let report = Report(report_dir.path().join("not-run"));
     let with_env = |mut test: Command| {
-        test.env("ETCD_BIN", &path).env("RUST_TEST_THREADS", THREADS).env(REPORT_FILE_VARIABLE, &report.0);
-        test.env("no_proxy", no_proxy());
+        test.env("ETCD_BIN", &path).env(REPORT_FILE_VARIABLE, &report.0);
+        test.env("RUST_TEST_THREADS", parallelism.threads).env("no_proxy", no_proxy());
         if all {
             test.env("GOCORE_ETCD_ALL", "1");
         }
@@ -50,7 +73,7 @@ pub(crate) fn run(args: &[String]) -> Result<ExitCode> {
     unsafe { libc::signal(libc::SIGINT, libc::SIG_DFL) };
     let mut results = Results::default();
     let mut tested = if args.is_empty() {
-        programs::all(with_env, all, &mut results)
+        programs::all(with_env, all, parallelism.programs, &mut results)
     } else {
         let args = if all { with_ignored_tests(&args) } else { args.clone() };
         programs::selected(with_env(command(&args)), &mut results)

@@ -11,8 +11,11 @@ use gocore_etcd_tests::python::Python;
 use gocore_etcd_tests::skip::count_pytest;
 use gocore_etcd_tests::{Etcd, omit_or_fail_in_ci};
 
-/// How many processes pytest uses, each with its own etcd. The tests mostly wait.
-const PROCESSES: &str = "4";
+/// How many processes pytest uses, each with its own etcd. The tests mostly wait. It uses one if the tests of Rust run
+/// one at a time, as with `cargo xtask test --serial`.
+fn processes() -> &'static str {
+    if std::env::var_os("RUST_TEST_THREADS").is_some_and(|threads| threads == "1") { "1" } else { "4" }
+}
 
 /// Runs pytest over the package's tests. `place` follows the name of each skipped test in the report.
 fn pytest(python: &Python, place: &str) {
@@ -25,7 +28,7 @@ fn pytest_in(folder: &str, mut pytest: Command, place: &str) {
     let tests = Path::new(env!("CARGO_MANIFEST_DIR")).join("..").join(folder);
     pytest
         .current_dir(dir.path())
-        .args(["-m", "pytest", "--color=no", "-rfEs", "--no-fold-skipped", "-n", PROCESSES])
+        .args(["-m", "pytest", "--color=no", "-rfEs", "--no-fold-skipped", "-n", processes()])
         .arg(tests);
     pytest.env("ETCD_BIN", &Etcd::find().path);
     let original = Python::with_original_etcd3().unwrap_or_else(|why| panic!("{why:#}"));

@@ -16,10 +16,6 @@ use super::failures::without_package;
 use super::results::Results;
 use super::{INCLUDE_IGNORED, TIMEOUT_COMMAND, command};
 
-/// How many programs run at the same time. The last tests of most programs only wait, which leaves the CPU idle.
-const PARALLEL_PROGRAMS: usize = 3;
-/// How many tests of each of them run at the same time.
-const THREADS: &str = "4";
 /// The programs that take longest. They start first.
 const LONGEST: [&str; 7] = ["c_abi", "python", "client", "demo", "languages", "interop", "lock"];
 
@@ -42,7 +38,7 @@ pub(super) fn selected(test: Command, results: &mut Results) -> Result<()> {
     record(&shown, outcome, results)
 }
 
-/// Builds everything, and then runs all tests: several programs in parallel. The output of each is printed when it has
+/// Builds everything, and then runs all tests: `at_a_time` programs in parallel. The output of each is printed when it has
 /// exited. They run without cargo, which would let each wait while a test of another one builds something. `with_env`
 /// gives a command the environment of the tests.
 ///
@@ -51,6 +47,7 @@ pub(super) fn selected(test: Command, results: &mut Results) -> Result<()> {
 pub(super) fn all(
     with_env: impl Fn(Command) -> Command + Sync,
     includes_ignored: bool,
+    at_a_time: usize,
     results: &mut Results,
 ) -> Result<()> {
     let test = |arg: &str| command(&[arg.to_owned()]);
@@ -72,9 +69,9 @@ pub(super) fn all(
     programs.push((DOCTESTS.to_owned(), test(DOCTESTS)));
     let built = DevBuild::from_cargo()?;
     let result = Mutex::new((Ok(()), results));
-    schedule(programs, |name, command| {
+    schedule(programs, at_a_time, |name, command| {
         let mut command = with_env(command);
-        command.env("RUST_TEST_THREADS", THREADS).envs(built.variables());
+        command.envs(built.variables());
         // Several packages have a `--lib`.
         let dir = command.get_current_dir().and_then(Path::file_name).filter(|_| name == "--lib");
         let dir = dir.map(|dir| format!("{}, ", dir.display())).unwrap_or_default();
@@ -97,8 +94,8 @@ pub(super) fn all(
     result.into_inner().unwrap_or_else(PoisonError::into_inner).0
 }
 
-/// Calls `run` for each named program: for several at a time, and at last for those that run alone.
-fn schedule<T: Send>(programs: Vec<(String, T)>, run: impl Fn(&str, T) + Sync) {
+/// Calls `run` for each named program: for `at_a_time` in parallel, and at last for those that run alone.
+fn schedule<T: Send>(programs: Vec<(String, T)>, at_a_time: usize, run: impl Fn(&str, T) + Sync) {
     let (alone, mut together): (Vec<_>, Vec<_>) =
         programs.into_iter().partition(|(name, _)| name == RUNS_ALONE || name.ends_with(OVERLOAD));
     let rank = |name: &str| LONGEST.iter().position(|long| name == format!("--test {long}"));
@@ -106,7 +103,7 @@ fn schedule<T: Send>(programs: Vec<(String, T)>, run: impl Fn(&str, T) + Sync) {
     let waiting = Mutex::new(together.into_iter());
     let next = || waiting.lock().unwrap_or_else(PoisonError::into_inner).next();
     thread::scope(|scope| {
-        for _ in 0..PARALLEL_PROGRAMS {
+        for _ in 0..at_a_time {
             scope.spawn(|| {
                 while let Some((name, program)) = next() {
                     run(&name, program);
@@ -169,21 +166,38 @@ fn run(mut command: Command, on_line: impl Fn(&str) + Send + 'static) -> io::Res
 
 #[cfg(test)]
 mod tests {
+    use std::collections::HashSet;
+
     use serde_json::json;
 
     use super::*;
+    use crate::test::Parallelism;
 
     #[test]
     fn what_compiles_with_optimization_starts_after_all_other_programs_have_ended() {
         assert!(gocore_etcd_release::paths::workspace().join("tests/tests/optimized/main.rs").exists());
         let names = ["--test optimized", "--lib", "--test lock", "--test kv", "--test election", DOCTESTS];
         let ended = Mutex::new(0);
-        schedule(names.map(|name| (name.to_owned(), ())).into(), |name, ()| {
+        schedule(names.map(|name| (name.to_owned(), ())).into(), 3, |name, ()| {
             let mut ended = ended.lock().unwrap();
             assert_eq!(name == names[0], *ended == names.len() - 1, "{name}");
             *ended += 1;
         });
         assert_eq!(ended.into_inner().unwrap(), names.len());
+    }
+
+    #[test]
+    fn a_serial_run_has_one_test_of_one_program_at_a_time() {
+        for runs_all_programs in [true, false] {
+            let serial = Parallelism::of(true, runs_all_programs);
+            assert_eq!(serial.threads, "1");
+            let threads = Mutex::new(HashSet::new());
+            schedule((0..1000).map(|n| (n.to_string(), ())).collect(), serial.programs, |_, ()| {
+                threads.lock().unwrap().insert(thread::current().id());
+                thread::yield_now();
+            });
+            assert_eq!(threads.into_inner().unwrap().len(), 1);
+        }
     }
 
     #[test]
