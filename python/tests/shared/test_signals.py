@@ -16,7 +16,7 @@ from support.helpers import RUN_SLOW_TESTS
 
 INTERRUPT_ROUNDS = 30 if RUN_SLOW_TESTS else 12
 MAX_CTRL_C_LATENCY = 10.0
-"""How soon Ctrl-C must be noticed in the best of three attempts, in seconds. The machine may be busy."""
+"""How soon Ctrl-C must be noticed, in seconds. The machine may be busy."""
 
 
 def _sigint_timer(delay, signal_times):
@@ -61,7 +61,7 @@ def test_a_wait_notices_ctrl_c_and_leaves_nothing_in_etcd(  # noqa: PLR0917
             # This must happen although `caught` refers to the traceback, and so to the frame that waited.
             until(lambda: len(lock_queue("k")) == len(election_queue("k")) == 1)
             del caught
-    assert min(latencies) < MAX_CTRL_C_LATENCY
+    assert max(latencies) < MAX_CTRL_C_LATENCY
     assert client.kv.get("/none") is None
 
 

@@ -2,6 +2,7 @@
 //! holder runs in its own process, and a plain client with a direct connection sees the deletion of its key. Both take
 //! their times from the same clock. The simulation tests many more timings and kinds of such faults.
 
+use std::cell::RefCell;
 use std::time::Duration;
 
 use futures_util::future::join_all;
@@ -39,15 +40,19 @@ async fn a_holder_in_a_black_hole_knows_before_the_server_gives_the_lock_away() 
     // The holder is only 50 ms ahead of etcd, so its callback is late if a thread waits that long for a processor. The
     // measurement pauses for another 50 ms between its requests.
     const MAX_STALL: Duration = Duration::from_millis(100);
+    let still_held = RefCell::default();
     repeat_if_stalled(async |stalls| {
         let server = Server::plain().await;
         stalls.watch_with_limit(&server, MAX_STALL);
-        assert_holders_know_first(&server).await;
+        assert_holders_know_first(&server, &still_held).await;
     })
     .await;
+    // No stall excuses this, so void attempts count too.
+    assert_eq!(still_held.into_inner(), [""; 0], "what is lost stays lost");
 }
 
-async fn assert_holders_know_first(server: &Server) {
+/// Adds to `still_held` the languages in which a lock counts as held after its loss and its deletion.
+async fn assert_holders_know_first(server: &Server, still_held: &RefCell<Vec<&str>>) {
     let mut rng = seed::rng("black hole");
     // The fault begins at any moment between two renewals.
     let moments = agent_programs().iter().map(|program| (program, TTL.mul_f64(rng.f64())));
@@ -59,7 +64,9 @@ async fn assert_holders_know_first(server: &Server) {
         proxy.black_hole();
         let lost = event_time(&holder.expect("lost", EXPIRY_TIMEOUT).await);
         let deleted = deleted_at(deleted).await;
-        assert!(!is_held(&mut holder).await, "{:?}: what is lost stays lost", program.language);
+        if is_held(&mut holder).await {
+            still_held.borrow_mut().push(program.language.name());
+        }
         println!("{:?}: fault at {fault:.2?}, lost at {lost:.2?}, deleted at {deleted:.2?}", program.language);
         (lost > fault, lost <= deleted)
     }))

@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 use etcd_client::DeleteOptions;
 use futures_util::FutureExt;
 use gocore_etcd_core::{Client, ErrorKind, LossReason, Result};
-use gocore_etcd_tests::{Proxy, Server, eventually};
+use gocore_etcd_tests::{Proxy, Server, eventually, repeat_if_stalled};
 use tokio::time::timeout;
 use tracing::subscriber::set_default;
 
@@ -18,14 +18,15 @@ use crate::lock_or_election::{KINDS, Kind, Ownership, acquisition_result, for_lo
 
 /// Much longer than every timeout here, so that no loss is detected by a failed renewal.
 const TTL: Duration = Duration::from_secs(60);
-/// The guaranteed time to notice a loss. The fastest of several rounds must meet it, even on a busy machine.
+/// The guaranteed time to notice a loss.
 const MAX_DETECTION_TIME: Duration = Duration::from_millis(100);
 /// The timeout for each round, for busy machines.
 const SHORT_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// Waits until the lock or leadership is lost, and checks that every call reports the loss. Returns the time since
-/// `since`.
-async fn expect_loss_at_once(what: &str, owned: &Ownership, since: Instant) -> Duration {
+/// Waits until the lock or leadership is lost, and checks that every call reports the loss. Returns how long it
+/// has waited.
+async fn expect_loss_at_once(what: &str, owned: &Ownership) -> Duration {
+    let since = Instant::now();
     let lost = timeout(SHORT_TIMEOUT, owned.wait_and_check_lost()).await;
     let took = since.elapsed();
     println!("{what}: lost after {took:?}");
@@ -51,37 +52,38 @@ async fn acquire_again(kind: Kind, client: &Client) -> Ownership {
 
 #[tokio::test]
 async fn a_deleted_key_ends_one_ownership_and_a_revoked_lease_all_in_its_session_within_100_ms() {
-    let server = Server::plain().await;
-    let etcd = server.client().await;
     for kind in KINDS {
-        let ours = client_of(&server).await;
-        let neighbour = kind.acquire(&ours, "neighbour", TTL).await.expect("free");
-        for (what, watches) in [("key deleted", 3), ("lease revoked", 2)] {
-            let mut fastest = SHORT_TIMEOUT;
-            // On a busy machine, more rounds are needed until one is undisturbed.
-            for round in 0..30 {
-                let owned = acquire_again(kind, &ours).await;
-                // In the first round, the key is gone before it is watched.
-                if round > 0 {
-                    wait_for_watch_count(&server, watches).await;
-                }
-                let key = kind.contenders(&etcd, "k").await.remove(0);
-                let since = Instant::now();
-                if what == "key deleted" {
-                    etcd.kv_client().delete(key, None).await.expect("delete");
-                } else {
-                    etcd.lease_client().revoke(lease_of(&key)).await.expect("revoke");
-                }
-                fastest = fastest.min(expect_loss_at_once(what, &owned, since).await);
-                if round > 0 && fastest < MAX_DETECTION_TIME {
-                    break;
-                }
-            }
-            assert!(fastest < MAX_DETECTION_TIME, "{kind:?}, {what}: {fastest:?}");
-            assert_eq!(neighbour.is_held(), what == "key deleted");
-        }
-        ours.close().await.expect("close");
+        repeat_if_stalled(async |stalls| {
+            let server = Server::plain().await;
+            stalls.watch_with_limit(&server, MAX_DETECTION_TIME);
+            assert_losses_are_noticed_in_time(kind, &server).await;
+        })
+        .await;
     }
+}
+
+async fn assert_losses_are_noticed_in_time(kind: Kind, server: &Server) {
+    let (etcd, ours) = (server.client().await, client_of(server).await);
+    let neighbour = kind.acquire(&ours, "neighbour", TTL).await.expect("free");
+    for (what, watches) in [("key deleted", 3), ("lease revoked", 2)] {
+        // In the first round, the key is gone before it is watched.
+        for is_watched in [false, true, true] {
+            let owned = acquire_again(kind, &ours).await;
+            if is_watched {
+                wait_for_watch_count(server, watches).await;
+            }
+            let key = kind.contenders(&etcd, "k").await.remove(0);
+            if what == "key deleted" {
+                etcd.kv_client().delete(key, None).await.expect("delete");
+            } else {
+                etcd.lease_client().revoke(lease_of(&key)).await.expect("revoke");
+            }
+            let took = expect_loss_at_once(what, &owned).await;
+            assert!(!is_watched || took < MAX_DETECTION_TIME, "{kind:?}, {what}: {took:?}");
+        }
+        assert_eq!(neighbour.is_held(), what == "key deleted");
+    }
+    ours.close().await.expect("close");
 }
 
 #[tokio::test]
