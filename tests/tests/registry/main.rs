@@ -5,6 +5,7 @@ mod basics;
 mod conflict;
 mod deregistration;
 mod fixtures;
+mod frozen_leader;
 mod health_check;
 mod pause;
 mod reregistration;

@@ -18,8 +18,8 @@ pub(crate) enum CallKind {
     /// A second copy is harmful, so the request is sent again only if it was certainly not applied.
     Write,
     /// A write whose second copy changes nothing or can be undone: a lease grant with our own id, a revoke, a delete of
-    /// a key with a given create revision. Copies may arrive after the call has ended, and the caller must allow for
-    /// that.
+    /// a key with a given create revision, a publisher's write after one that may still arrive. Copies may arrive after
+    /// the call has ended, and the caller must allow for that.
     Repeatable,
     /// A read of any size for which no caller has set a deadline. See [`CallKind::is_expensive`].
     Snapshot,

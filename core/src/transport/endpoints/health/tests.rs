@@ -58,6 +58,19 @@ fn endpoints_with_a_new_leader_are_preferred_only_for_a_while() {
 }
 
 #[test]
+fn a_new_leader_is_preferred_longer_if_all_endpoints_are_slow() {
+    let mut health = Health::default();
+    health.add(A);
+    answer(&mut health, A, 0, 900);
+    answer(&mut health, A, 900, 1800);
+    assert_eq!(health.slowness(), Duration::from_millis(900));
+    let rank = health.rank(A, false, Tokens::new(None).current().version, at(1800));
+    health.record_term(2, at(1800));
+    health.record_term(3, at(2000));
+    assert!(health.has_new_leader(rank, 3, at(6799)) && !health.has_new_leader(rank, 3, at(6800)));
+}
+
+#[test]
 fn a_refused_connection_marks_the_endpoint_down_but_keeps_its_streams() {
     let mut health = healthy();
     health.report(A, HealthSignal::Unreachable, at(0));
