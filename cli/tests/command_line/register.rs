@@ -149,6 +149,41 @@ async fn an_https_check_accepts_a_self_signed_certificate_that_is_given_as_the_c
 }
 
 #[tokio::test]
+async fn an_https_check_follows_renewed_authorities_of_a_file_and_of_the_system() {
+    let pki = gocore_etcd_tests::Pki::new();
+    let checked = gocore_etcd_tests::Server::start(gocore_etcd_tests::ServerOptions::new().tls(&pki)).await;
+    let (url, directory) = (format!("{}/version", checked.endpoint()), tempfile::tempdir().unwrap());
+    let file = directory.path().join("ca.pem");
+    let ca = file.to_str().unwrap();
+    for flags in [&["--check-cacert", ca][..], &[]] {
+        std::fs::write(ca, &pki.foreign_ca.cert).unwrap();
+        let shell = Shell::open().await.with_env("SSL_CERT_FILE", ca);
+        let check = ["--check", &url, "--check-interval", "50ms", "--check-timeout", "1m"];
+        let mut job = shell
+            .start(&[&["register", "api", "one", "10.0.0.1:80"], &check[..], flags, &["--", "sleep", "1000"]].concat());
+        job.stderr_line_with("invalid peer certificate").await;
+        std::fs::write(ca, &pki.ca.cert).unwrap();
+        until_registered(&shell, 1).await;
+    }
+}
+
+#[tokio::test]
+async fn an_https_check_keeps_its_authorities_while_their_file_is_empty() {
+    let (shell, pki) = (Shell::open().await, gocore_etcd_tests::Pki::new());
+    let checked = gocore_etcd_tests::Server::start(gocore_etcd_tests::ServerOptions::new().tls(&pki)).await;
+    let proxy = gocore_etcd_tests::Proxy::start(checked.address());
+    let (url, ca) = (format!("https://{}/version", proxy.address()), pki.ca.cert_file.to_str().unwrap());
+    let check = ["--check", &url, "--check-cacert", ca, "--check-interval", "50ms", "--check-timeout", "1m"];
+    proxy.refuse();
+    let mut job =
+        shell.start(&[&["register", "api", "one", "10.0.0.1:80"], &check[..], &["--", "sleep", "1000"]].concat());
+    job.stderr_line_with("refused").await;
+    std::fs::write(ca, "").unwrap();
+    proxy.end_fault();
+    until_registered(&shell, 1).await;
+}
+
+#[tokio::test]
 async fn an_invalid_check_url_is_refused_without_its_secrets() {
     let shell = Shell::open().await;
     let ports =
