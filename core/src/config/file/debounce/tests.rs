@@ -31,6 +31,24 @@ fn no_read_counts_between_the_halves_of_a_periodic_write() {
 }
 
 #[test]
+fn a_slow_rewrite_that_makes_a_read_void_is_not_read_in_halves() {
+    const WRITE_TIME: u64 = 100;
+    const PERIOD: u64 = WRITE_TIME + 1025;
+    let reads = counted_reads(|millis| [0, WRITE_TIME].contains(&(millis % PERIOD)));
+    assert!(reads.len() >= 19 && reads.iter().all(|millis| millis % PERIOD >= WRITE_TIME), "{reads:?}");
+}
+
+#[test]
+fn a_writer_that_begins_after_a_silent_second_still_gets_two_seconds() {
+    assert_eq!(counted_reads(|millis| [0, 1025, 1325].contains(&millis)), [2000]);
+}
+
+#[test]
+fn the_last_read_has_a_fixed_time_and_does_not_follow_an_event() {
+    assert_eq!(counted_reads(|millis| millis < 2240 && millis % 40 == 0), [2250]);
+}
+
+#[test]
 fn a_writer_that_never_pauses_is_still_followed() {
     for period in [1, 7, 40] {
         assert!(counted_reads(|millis| millis % period == 0).len() >= 25, "every {period} ms");
