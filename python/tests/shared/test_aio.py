@@ -238,3 +238,17 @@ def test_a_handler_whose_event_comes_in_the_last_turn_of_the_loop_causes_no_warn
     loop.close()
     gc.collect()
     assert "destroyed" not in caplog.text
+
+
+def test_handlers_run_if_there_is_no_current_task(run_with_aio_client, monkeypatch):
+    async def scenario(client):
+        # nest_asyncio has this effect on Python 3.14.
+        monkeypatch.setattr(asyncio, "current_task", lambda _loop=None: None)
+        updates = asyncio.Queue()
+        client.kv.watch(client.key("k"), updates.put_nowait)
+        revision = await client.kv.put(client.key("k"), "v")
+        async with asyncio.timeout(60):
+            while getattr(await updates.get(), "revision", 0) < revision:
+                pass
+
+    run_with_aio_client(scenario)
