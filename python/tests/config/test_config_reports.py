@@ -188,6 +188,19 @@ def test_the_crash_of_a_module_is_no_orderly_end_if_atexit_closes_the_client(run
     assert run_reporting("atexit.register(client.close)\n1 / 0", ["-m", "shop"])[0]["ended"] is False
 
 
+def test_a_crash_is_no_orderly_end_if_a_launcher_runs_the_main_module(run_reporting, tmp_path):
+    # As in an executable of cx_Freeze, the outermost frame belongs to another module.
+    launcher = "__name__ = '__startup__'\nexec(open('billing.py').read(), {'__name__': '__main__'})"
+    (tmp_path / "launcher.py").write_text(launcher)
+    assert run_reporting("1 / 0", ["launcher.py"])[0]["ended"] is False
+
+
+def test_the_crash_of_a_package_that_python_m_imports_is_no_orderly_end(run_reporting, tmp_path):
+    (tmp_path / "package").mkdir()
+    (tmp_path / "package" / "__init__.py").write_text("import billing")
+    assert run_reporting("1 / 0", ["-m", "package.server"])[0]["ended"] is False
+
+
 UNTIL_THE_REPORT_IS_GONE = """
 import sys
 from gocore_etcd import Client, Range
