@@ -52,7 +52,8 @@ const IS_TO_BE_KILLED: &str = "GOCORE_ETCD_TO_BE_KILLED";
 
 async fn start_a_server_and_wait() {
     let server = Server::plain().await;
-    println!("{}", json!({"event": "started", "endpoint": server.address().to_string()}));
+    // With one thread, libtest has printed the name of the test without ending its line.
+    println!("\n{}", json!({"event": "started", "endpoint": server.address().to_string()}));
     std::future::pending::<()>().await;
 }
 
