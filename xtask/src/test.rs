@@ -133,10 +133,10 @@ fn command(args: &[String]) -> Command {
     // With `--no-fail-fast`, the tests after a failure run too; the failures are listed at the end.
     let runner = format!("target.'cfg(target_os = \"linux\")'.runner = {TIMEOUT_COMMAND:?}");
     let mut test = cargo(&["test", "--locked", "--no-fail-fast", "--config", &runner]);
-    // A package that is tested alone lacks the features that the others enable, and so some of its tests. Otherwise no
+    // If the core is tested alone, it lacks the features that the others enable, and so some of its tests. Otherwise no
     // feature is added: the core would be compiled once more, beside the build of the demo and the wheel.
-    if args.iter().take_while(|arg| *arg != "--").any(|arg| arg.starts_with("--package") || arg.starts_with("-p")) {
-        test.arg("--all-features");
+    if args.iter().take_while(|arg| *arg != "--").any(|arg| arg.ends_with("gocore-etcd-core")) {
+        test.arg("--features=gocore-etcd-core/bridge");
     }
     test.args(args.iter().filter(|arg| *arg != "--no-fail-fast"));
     test

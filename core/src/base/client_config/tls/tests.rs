@@ -28,3 +28,12 @@ fn every_certificate_of_concatenated_files_is_read() {
     let bundle = format!("{one}{one}\n\u{feff}{one}\u{feff}{one}\n");
     assert_eq!(super::pem::certificates(bundle.as_bytes()).unwrap().len(), 4);
 }
+
+#[test]
+fn a_string_is_a_path_unless_it_is_pem_text() {
+    for pem in [Pem::from("ca.pem"), Pem::from("ca.pem".to_owned()), Pem::from(&Path::new("ca.pem").to_owned())] {
+        assert_eq!(pem.file(), Some(Path::new("ca.pem")));
+    }
+    let text = "-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n";
+    assert_eq!(*Pem::from(text).read().unwrap(), text.as_bytes());
+}
