@@ -5,7 +5,7 @@ use std::time::Duration;
 use gocore_etcd_core::Descriptor;
 use serde_json::Value;
 
-use crate::shell::Shell;
+use crate::shell::{Job, Shell};
 
 const TTL: Duration = Duration::from_secs(10);
 
@@ -106,4 +106,21 @@ async fn a_watch_reports_when_it_is_behind_and_when_it_is_current_again() {
     assert!(watch.stderr_line().await.contains("the watch is behind"));
     proxy.end_fault();
     assert!(watch.stderr_line().await.contains("the watch is current again"));
+}
+
+#[tokio::test]
+async fn a_watch_stays_quiet_after_it_was_suspended() {
+    gocore_etcd_tests::repeat_if_stalled(async |stalls| {
+        let shell = Shell::open().await;
+        stalls.watch_with_limit(&shell.server, Duration::from_millis(250));
+        let mut watch = shell.start(&["leader", "boss", "--watch"]);
+        assert_eq!(watch.line().await, "nobody leads");
+        Job::signal(watch.pid(), libc::SIGSTOP);
+        // Long enough for an age.
+        tokio::time::sleep(Duration::from_secs(7)).await;
+        Job::signal(watch.pid(), libc::SIGCONT);
+        let message = tokio::time::timeout(Duration::from_secs(1), watch.stderr_line()).await;
+        assert!(message.is_err(), "{message:?}");
+    })
+    .await;
 }

@@ -1,5 +1,7 @@
 """What the timeouts of calls do while etcd is unavailable, and what their errors say."""
 
+import os
+import signal
 import socket
 import time
 from concurrent.futures import ThreadPoolExecutor
@@ -8,6 +10,7 @@ import pytest
 
 from gocore_etcd import Client, DeadlineExceededError, LostError
 from support.async_adapter import each_api
+from support.helpers import Proxy
 
 REQUEST_TIMEOUT = 2
 
@@ -85,3 +88,29 @@ def test_the_end_of_a_block_keeps_the_request_timeout(impatient, etcd, caplog):
     with impatient.once("a", due=1e9, ttl=600):
         etcd.stop()
     assert "job.finish: unavailable" in caplog.text
+
+
+def test_a_view_has_an_age_after_its_process_was_suspended(script, endpoint):
+    proxy = Proxy(endpoint)
+    source = f"""
+        import os, signal
+        from gocore_etcd import Client
+
+        with Client({proxy.endpoint!r}, prefix=PREFIX) as client:
+            view = client.service_view("shop")
+            view.wait_synced(0)
+            while view.age():
+                pass
+            os.kill(os.getpid(), signal.SIGSTOP)
+            print(view.age(), flush=True)
+            while view.age():
+                pass
+        """
+    with script.start(source) as process:
+        os.waitpid(process.pid, os.WUNTRACED)
+        time.sleep(7)
+        proxy.pause()  # or etcd's answer could end the age before it is read
+        process.send_signal(signal.SIGCONT)
+        age = float(process.stdout.readline())
+        proxy.resume()
+        assert (process.wait(), age >= 7) == (0, True), age

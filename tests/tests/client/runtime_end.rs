@@ -1,10 +1,11 @@
-//! A client and a manager that outlive the runtime of their tasks, as in a static that several tests share.
+//! A client and a manager that outlive the runtime of their tasks, as in a static that several tests share, or whose
+//! runtime pauses.
 
 use std::time::Duration;
 
 use gocore_etcd_core::config::Manager;
 use gocore_etcd_core::{Descriptor, ErrorKind, Range, WatchOptions};
-use gocore_etcd_tests::{Log, Server};
+use gocore_etcd_tests::{Log, Server, eventually};
 use serde_json::json;
 use tokio::runtime::{Builder, Runtime};
 use tokio::time::timeout;
@@ -60,4 +61,29 @@ fn the_last_error_of_a_manager_names_the_runtime_until_it_watches_again() {
     let lasting = runtime();
     lasting.block_on(manager.start_watch()).expect("watch");
     assert!(manager.last_error().is_none());
+}
+
+#[test]
+fn views_and_managers_have_an_age_while_their_runtime_does_not_run() {
+    const PAUSE: Duration = Duration::from_secs(7);
+    let runtime = runtime();
+    let server = runtime.block_on(Server::plain());
+    let client = runtime.block_on(client_of(&server));
+    let (view, manager) = runtime.block_on(async {
+        let manager = Manager::new("a", json!({"port": 1})).source(client.config_source("a").expect("a name"));
+        manager.start_watch().await.expect("start_watch");
+        (client.service_view("a").expect("view"), manager)
+    });
+    let ages = || [view.age(), manager.age().expect("it was read")];
+    let states = || client.status().watches.iter().map(|watch| watch.state).collect::<Vec<_>>();
+    let until_current = || {
+        let is_current = async || (ages() == [Duration::ZERO; 2] && states() == ["current"; 2]).then_some(());
+        runtime.block_on(eventually(WAIT_TIMEOUT, "they are current", is_current));
+    };
+    until_current();
+    std::thread::sleep(PAUSE);
+    assert!(ages().iter().all(|age| *age >= PAUSE), "{:?}", ages());
+    assert_eq!(states(), ["behind"; 2]);
+    assert!(client.is_connected(), "or a program that asks first would never run its runtime again");
+    until_current();
 }

@@ -42,3 +42,30 @@ fn a_state_from_the_cache_keeps_its_age_until_a_snapshot_is_applied() {
     state.start_from_cache(Duration::from_secs(1000), at(8));
     assert_eq!(age(&state, 9), 5);
 }
+
+/// A current state whose task has run every second until 20.
+fn running_until_20() -> (State, LastPoll) {
+    let last_poll = LastPoll::default();
+    let mut state = State { last_poll: Some(last_poll.clone()), ..State::new(!NEEDS_SNAPSHOT, at(10)) };
+    last_poll.end_pause(at(10));
+    state.connected(|| at(10));
+    (11..=20).for_each(|second| last_poll.record(at(second)));
+    (state, last_poll)
+}
+
+#[test]
+fn a_long_pause_of_the_task_counts_until_etcd_answers() {
+    let (state, last_poll) = running_until_20();
+    assert_eq!((age(&state, 26), age(&state, 27)), (0, 7));
+    last_poll.record(at(32));
+    assert_eq!(age(&state, 33), 13, "running again is not enough");
+    last_poll.end_pause(at(33));
+    assert_eq!(age(&state, 33), 0);
+}
+
+#[test]
+fn the_age_goes_on_if_the_connection_was_lost_during_a_pause() {
+    let (mut state, _) = running_until_20();
+    state.disconnected(at(32));
+    assert_eq!(age(&state, 33), 13);
+}
