@@ -165,6 +165,8 @@ impl<'de> Node<'de> {
     }
 }
 
+const DURATION_ADVICE: &str = "to read a string with a unit, add #[serde(with = \"config::duration\")] to the field";
+
 static EMPTY: LazyLock<RawMap> = LazyLock::new(RawMap::default);
 
 macro_rules! forward {
@@ -321,6 +323,10 @@ impl<'de> Deserializer<'de> for Node<'de> {
         self.recorder.got(|| Map::new().into());
         match self.collection().kind {
             Kind::Map(map) => visitor.visit_map(Fields::new(&map.entries, fields, self.recorder)),
+            // serde's form of `std::time::Duration`.
+            Kind::Text(_) if name == "Duration" && fields == ["secs", "nanos"] => {
+                self.deserialize_map(visitor).map_err(|mismatch| mismatch.with_advice(DURATION_ADVICE))
+            }
             _ => self.deserialize_map(visitor),
         }
     }

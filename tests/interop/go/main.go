@@ -92,6 +92,8 @@ func (a *agent) execute(ctx context.Context, c command) error {
 		return a.configuration(ctx, c)
 	case "configure":
 		return a.configure(ctx, c)
+	case "double_timeout":
+		return a.doubleTimeout(ctx, c)
 	case "close":
 		if err := a.client.Close(); err != nil {
 			return err

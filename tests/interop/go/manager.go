@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/valentin-kaiser/go-core/config"
 )
@@ -50,5 +51,30 @@ func (a *agent) configure(ctx context.Context, c command) error {
 	}
 	current, _ := config.Get().(*settings)
 	emit("configured", event{"settings": formatSettings(current), "labels": current.Labels})
+	return nil
+}
+
+// timeouts is a configuration with a duration.
+type timeouts struct {
+	Timeout time.Duration `yaml:"timeout"`
+}
+
+// Validate implements config.Config.
+func (*timeouts) Validate() error { return nil }
+
+// doubleTimeout reads a duration from etcd, and stores twice as much.
+func (a *agent) doubleTimeout(ctx context.Context, c command) error {
+	source := a.client.ConfigSource(c.Name)
+	if err := config.Manager().WithName(c.Name).WithPath(c.Path).WithOverlay(source).Register(&timeouts{}); err != nil {
+		return err
+	}
+	if err := config.Read(); err != nil {
+		return err
+	}
+	current, _ := config.Get().(*timeouts)
+	if err := source.Save(ctx, &timeouts{Timeout: 2 * current.Timeout}); err != nil {
+		return err
+	}
+	emit("saved", event{"at_ns": now()})
 	return nil
 }
