@@ -1,0 +1,4 @@
+//! The programs in Rust that users copy.
+
+mod fixtures;
+mod programs;
