@@ -133,8 +133,11 @@ impl<T: DeserializeOwned + Send + Sync + 'static, State> Manager<T, State> {
         self.set_up(|setup| setup.overlays.push(Arc::new(overlay)))
     }
 
-    /// Sets values that take precedence over all others, for example those of command-line options. They are never
-    /// written. A warning names those for which there is no field.
+    /// Sets values that take precedence over all others. They are never written. A warning names those for which there
+    /// is no field.
+    ///
+    /// Of a program's command-line options, pass only those that the user has given. An absent one would replace the
+    /// stored value by null, `false` or an empty list. `docs/rust.md` shows how to do that with clap.
     pub fn overrides(self, overrides: Document) -> Self {
         self.set_up(|setup| setup.overrides = overrides)
     }

@@ -1,4 +1,5 @@
 //! The programs in Rust that users copy.
 
 mod fixtures;
+mod guide;
 mod programs;
