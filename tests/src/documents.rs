@@ -3,7 +3,7 @@
 //! A code block with only its language (three backticks and `python`) is a whole program and is run. A block with
 //! `no_run` after the language is only compiled, for example because it never exits. In C and C++, a block without
 //! `main` is only compiled, and so is one without `#include`, which continues the blocks before it.
-//! Rust blocks are doctests; `core/src/lib.rs` lists their documents.
+//! Rust blocks are doctests; `core/src/lib.rs` lists their documents. `examples/rust` tests those that need other crates.
 
 use std::fs;
 use std::path::PathBuf;

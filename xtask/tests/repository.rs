@@ -6,12 +6,13 @@ use std::process::Command;
 use gocore_etcd_release::paths::workspace;
 
 const ADDRESS: &str = "https://git.example/owner/name";
-const CHANGED: [&str; 9] = [
+const CHANGED: [&str; 10] = [
     "core/Cargo.toml",
     "xtask/release/Cargo.toml",
     "python/pyproject.toml",
     "xtask/docs/mkdocs.yml",
     "README.md",
+    "core/README.md",
     "python/README.md",
     "docs/c-and-cpp.md",
     "docs/installing.md",
@@ -40,5 +41,7 @@ fn the_address_reaches_the_metadata_and_the_links() {
         let text = fs::read_to_string(copy.path().join(file)).expect("read");
         assert!(text.contains(ADDRESS) && !text.contains("https://…") && !text.contains("](docs/"), "{file}:\n{text}");
     }
+    let front_page = fs::read_to_string(copy.path().join("core/README.md")).expect("read");
+    assert!(front_page.split("](").skip(1).all(|link| link.starts_with(ADDRESS)), "{front_page}");
     assert_eq!(run(ADDRESS).status.code(), Some(1), "a second run would repeat keys");
 }

@@ -23,7 +23,8 @@ fn documents() -> Vec<PathBuf> {
         fs::read_dir(root()).expect("the workspace").map(|entry| PathBuf::from(entry.expect("entry").file_name()));
     let top = top
         .filter(|name| name.extension().is_some_and(|extension| extension == "md") && name != Path::new("README.md"));
-    let beside_code = ["tests/simulation", "xtask/bench", "xtask/release"].map(|dir| Path::new(dir).join("README.md"));
+    let beside_code =
+        ["core", "tests/simulation", "xtask/bench", "xtask/release"].map(|dir| Path::new(dir).join("README.md"));
     documents::all().into_iter().chain(top).chain(beside_code).collect()
 }
 
@@ -96,6 +97,12 @@ fn the_readme_names_every_page_and_the_doctests_include_all_that_have_rust() {
             assert!(doctests.contains(&format!("\"../../{name}\"")), "core/src/lib.rs does not include {name}");
         }
     }
+}
+
+#[test]
+fn the_readme_of_the_crate_names_the_oldest_rust() {
+    let oldest = format!("Rust {} or newer", env!("CARGO_PKG_RUST_VERSION"));
+    assert!(prose(Path::new("core/README.md")).contains(&oldest), "{oldest}");
 }
 
 #[test]
