@@ -165,7 +165,11 @@ impl<'de> Node<'de> {
     }
 }
 
-const DURATION_ADVICE: &str = "to read a string with a unit, add #[serde(with = \"config::duration\")] to the field";
+/// The fields of a plain `std::time::Duration` in serde.
+pub(crate) const DURATION_FIELDS: [&str; 2] = ["secs", "nanos"];
+/// For a string in place of these fields.
+pub(crate) const DURATION_ADVICE: &str = "for a string with a unit, give the field #[serde(with = \"config::duration\")], \
+                                          or an Option #[serde(default, with = \"config::duration::option\")]";
 
 static EMPTY: LazyLock<RawMap> = LazyLock::new(RawMap::default);
 
@@ -323,8 +327,7 @@ impl<'de> Deserializer<'de> for Node<'de> {
         self.recorder.got(|| Map::new().into());
         match self.collection().kind {
             Kind::Map(map) => visitor.visit_map(Fields::new(&map.entries, fields, self.recorder)),
-            // serde's form of `std::time::Duration`.
-            Kind::Text(_) if name == "Duration" && fields == ["secs", "nanos"] => {
+            Kind::Text(_) if fields == DURATION_FIELDS => {
                 self.deserialize_map(visitor).map_err(|mismatch| mismatch.with_advice(DURATION_ADVICE))
             }
             _ => self.deserialize_map(visitor),

@@ -54,25 +54,30 @@ func (a *agent) configure(ctx context.Context, c command) error {
 	return nil
 }
 
-// timeouts is a configuration with a duration.
-type timeouts struct {
-	Timeout time.Duration `yaml:"timeout"`
+// timeouts is a configuration with a duration. go-core saves a time.Duration as `30s`, but reads that only as a string.
+type timeouts[T string | time.Duration] struct {
+	Timeout T `yaml:"timeout"`
 }
 
 // Validate implements config.Config.
-func (*timeouts) Validate() error { return nil }
+func (*timeouts[T]) Validate() error { return nil }
 
 // doubleTimeout reads a duration from etcd, and stores twice as much.
 func (a *agent) doubleTimeout(ctx context.Context, c command) error {
 	source := a.client.ConfigSource(c.Name)
-	if err := config.Manager().WithName(c.Name).WithPath(c.Path).WithOverlay(source).Register(&timeouts{}); err != nil {
+	manager := config.Manager().WithName(c.Name).WithPath(c.Path).WithOverlay(source)
+	if err := manager.Register(&timeouts[string]{}); err != nil {
 		return err
 	}
 	if err := config.Read(); err != nil {
 		return err
 	}
-	current, _ := config.Get().(*timeouts)
-	if err := source.Save(ctx, &timeouts{Timeout: 2 * current.Timeout}); err != nil {
+	current, _ := config.Get().(*timeouts[string])
+	timeout, err := time.ParseDuration(current.Timeout)
+	if err != nil {
+		return err
+	}
+	if err := source.Save(ctx, &timeouts[time.Duration]{Timeout: 2 * timeout}); err != nil {
 		return err
 	}
 	emit("saved", event{"at_ns": now()})

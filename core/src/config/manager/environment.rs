@@ -6,6 +6,7 @@ use std::ffi::OsString;
 use super::fields::Field;
 use super::merge::{merge_into, with_key_spelling_of};
 use crate::base::error::{Error, Result};
+use crate::config::de::{DURATION_ADVICE, DURATION_FIELDS};
 use crate::config::declared_names::Names;
 use crate::config::letter_case::normalize_name;
 use crate::config::path::Path;
@@ -57,10 +58,18 @@ pub(super) fn read(prefix: &str, fields: &[Field], look_up: &dyn Fn(&str) -> Opt
         let variable = |name: String| look_up(&name).filter(|value| !value.is_empty()).map(|value| (name, value));
         let Some((name, value)) = names_of(prefix, &field.path).into_iter().find_map(variable) else { continue };
         let value = value.to_str().ok_or("must be UTF-8").and_then(|text| field.read(text));
-        let value = value.map_err(|why| Error::invalid("config.read", &format!("environment variable {name}"), why))?;
+        let has_entry =
+            |key: &&str| fields.iter().any(|it| it.path.strip_prefix(&*field.path).is_some_and(|rest| rest == [*key]));
+        let value = value.map_err(|why| refusal(&name, why, DURATION_FIELDS.iter().all(has_entry)))?;
         found.insert(&field.path, &name, value);
     }
     Ok(found)
+}
+
+/// The error for a variable whose value does not fit its field.
+pub(super) fn refusal(name: &str, why: &str, is_plain_duration: bool) -> Error {
+    let why = if is_plain_duration { format!("{why}; {DURATION_ADVICE}") } else { why.to_owned() };
+    Error::invalid("config.read", &format!("environment variable {name}"), &why)
 }
 
 /// The names in `all_names` that start like the variables of this configuration, but belong to none of its `fields`.

@@ -7,10 +7,10 @@ use std::ffi::OsString;
 
 use serde::de::DeserializeOwned;
 
-use super::environment::{Environment, is_set_by_kubernetes, variable_prefix};
+use super::environment::{Environment, is_set_by_kubernetes, refusal, variable_prefix};
 use super::fields::{Kind, variable};
-use crate::base::error::{Error, Result};
-use crate::config::de::{self, Asked};
+use crate::base::error::Result;
+use crate::config::de::{self, Asked, DURATION_FIELDS};
 use crate::config::letter_case::resolve;
 use crate::config::raw_value::{RawMap, RawValue};
 use crate::config::value::Value;
@@ -44,7 +44,8 @@ pub(super) fn read<T: DeserializeOwned>(
     let mut environment = Environment::default();
     for (place, name, value) in found {
         let value = value.to_str().ok_or("must be UTF-8").and_then(|text| place.read(text));
-        let value = value.map_err(|why| Error::invalid("config.read", &format!("environment variable {name}"), why))?;
+        let is_plain_duration = matches!(place.asked, Asked::Struct(_, fields) if fields == DURATION_FIELDS);
+        let value = value.map_err(|why| refusal(&name, why, is_plain_duration))?;
         environment.insert(&place.keys, &name, value);
     }
     Ok((environment, unknown))

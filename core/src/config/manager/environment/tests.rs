@@ -129,3 +129,20 @@ fn a_list_or_map_that_would_lose_a_part_is_refused() {
         assert!(read_with(&[(name, text)]).unwrap_err().to_string().contains(name), "{text}");
     }
 }
+
+#[test]
+fn the_refusal_of_a_string_for_a_plain_duration_names_the_cure_with_and_without_defaults() {
+    #[derive(Default, serde::Serialize, serde::Deserialize)]
+    struct Settings {
+        timeout: std::time::Duration,
+        range: std::ops::Range<u8>,
+    }
+    let fields = Field::of_defaults(crate::config::Document::from_serialize(&Settings::default()).unwrap().nested());
+    for (variable, has_advice) in [("APP_TIMEOUT", true), ("APP_RANGE", false)] {
+        let with_defaults = super::read("app", &fields, &|name| (name == variable).then(|| "30s".into())).map(drop);
+        let without = super::super::variables::read::<Settings>("app", vec![(variable.into(), "30s".into())]).map(drop);
+        for error in [with_defaults, without].map(Result::unwrap_err) {
+            assert_eq!(error.to_string().contains("config::duration::option"), has_advice, "{error}");
+        }
+    }
+}
