@@ -103,7 +103,8 @@ async fn a_watch_reports_when_it_is_behind_and_when_it_is_current_again() {
     let mut watch = shell.start(&["leader", "boss", "--watch"]);
     assert_eq!(watch.line().await, "nobody leads");
     proxy.reset_and_refuse_connections();
-    assert!(watch.stderr_line().await.contains("the watch is behind"));
+    let message = watch.stderr_line().await;
+    assert!(message.contains("the watch is behind") && message.contains("Connection refused"), "{message}");
     proxy.end_fault();
     assert!(watch.stderr_line().await.contains("the watch is current again"));
 }

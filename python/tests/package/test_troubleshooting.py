@@ -7,7 +7,7 @@ import asyncio
 import re
 import shutil
 import subprocess
-from contextlib import closing
+from contextlib import closing, contextmanager
 from dataclasses import dataclass
 from functools import partial
 from pathlib import Path
@@ -22,6 +22,8 @@ from support.helpers import enable_auth, post, reserved_port
 PAGE = Path(__file__).parents[3] / "docs" / "troubleshooting.md"
 SHORT_TIMEOUT = 0.2
 """The timeout of a call that can never succeed, in seconds."""
+
+needs_openssl = pytest.mark.skipif(not shutil.which("openssl"), reason="needs openssl")
 
 
 @dataclass
@@ -108,16 +110,29 @@ def test_the_client_cannot_connect(expect_quotes):
         expect_quotes(lambda: Client(f"127.0.0.1:{port.getsockname()[1]}", dial_timeout=SHORT_TIMEOUT))
 
 
-@pytest.mark.skipif(not shutil.which("openssl"), reason="needs openssl")
-def test_the_tls_handshake_fails(tmp_path, expect_quotes):
-    cert, key = self_signed_certificate(tmp_path, "etcd")
-    other_ca, _ = self_signed_certificate(tmp_path, "other")
+@contextmanager
+def tls_endpoint(cert, key, more_flags):
+    """Run an etcd with this certificate, and yield its URL."""
     with closing(Member("tls")) as member:
         url = f"https://{member.endpoint}"
         flags = {"listen-client-urls": url, "advertise-client-urls": url, "cert-file": cert, "key-file": key}
-        member.configure(find_etcd(), flags | {"initial-cluster": member.peer})
+        member.configure(find_etcd(), flags | more_flags | {"initial-cluster": member.peer})
         member.launch()
+        yield url
+
+
+@needs_openssl
+def test_the_tls_handshake_fails(tmp_path, expect_quotes):
+    other_ca, _ = self_signed_certificate(tmp_path, "other")
+    with tls_endpoint(*self_signed_certificate(tmp_path, "etcd"), {}) as url:
         expect_quotes(lambda: Client(url, tls=TlsConfig(ca=other_ca)))
+
+
+@needs_openssl
+def test_the_client_certificate_is_refused(tmp_path, expect_quotes):
+    cert, key = self_signed_certificate(tmp_path, "etcd")
+    with tls_endpoint(cert, key, {"client-cert-auth": "true", "trusted-ca-file": cert}) as url:
+        expect_quotes(lambda: Client(url, tls=TlsConfig(ca=cert)))
 
 
 def test_authentication_fails(endpoint_with_auth, expect_quotes):

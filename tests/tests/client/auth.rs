@@ -166,6 +166,20 @@ async fn a_refusal_names_the_byte_order_mark_of_a_password_file() {
     drop(connect_with(config).await);
 }
 
+#[tokio::test]
+async fn a_refusal_names_the_line_break_at_the_end_of_a_password() {
+    let server = Server::start(ServerOptions::new().auth(Auth::simple(Duration::from_secs(300)))).await;
+    let auth = server.auth().expect("a user");
+    let config = |password: &str| ClientConfig::new([server.endpoint()]).user(&auth.user, password);
+    let with_break = format!("{}\n", auth.password);
+    for password in ["wrong", &with_break] {
+        let error = Client::connect(config(password)).await.expect_err("refused");
+        assert_eq!(error.to_string().contains("line break"), password == with_break, "{error}");
+    }
+    server.client().await.user_change_password(auth.user.as_str(), with_break.as_str()).await.expect("changed");
+    drop(connect_with(config(&with_break)).await);
+}
+
 /// etcd ends the whole keep-alive stream at a lease with a key that the user may not write.
 #[tokio::test]
 async fn a_lease_whose_renewal_is_denied_does_not_take_the_others_with_it() {

@@ -37,3 +37,16 @@ fn a_string_is_a_path_unless_it_is_pem_text() {
     let text = "-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n";
     assert_eq!(*Pem::from(text).read().unwrap(), text.as_bytes());
 }
+
+#[test]
+fn an_encrypted_key_is_called_encrypted() {
+    let refusal = |label: &str, headers: &str| {
+        let key = format!("-----BEGIN {label}-----\n{headers}AAAA\n-----END {label}-----\n");
+        super::pem::private_key(key.as_bytes()).unwrap_err()
+    };
+    assert!(refusal("ENCRYPTED PRIVATE KEY", "").contains("is encrypted"));
+    assert!(
+        refusal("RSA PRIVATE KEY", "Proc-Type: 4,ENCRYPTED\nDEK-Info: AES-128-CBC,00\n\n").contains("is encrypted")
+    );
+    assert!(!refusal("CERTIFICATE", "").contains("encrypted"));
+}

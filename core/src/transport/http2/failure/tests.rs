@@ -34,3 +34,15 @@ fn the_innermost_message_is_reported() {
     assert_eq!(root_cause(&error), "connection refused");
     assert!(!is_connect_error(&std::io::Error::other("x")));
 }
+
+#[test]
+fn an_alert_about_a_certificate_says_that_it_is_the_clients() {
+    let cause = |text: String| root_cause(&std::io::Error::other(text));
+    for alert in ["CertificateRequired", "CertificateExpired", "UnknownCA", "BadCertificate", "CertificateRevoked"] {
+        let cause = cause(format!("received fatal alert: {alert}"));
+        assert!(cause.contains(alert) && cause.contains("client certificate (tls.cert)"), "{cause}");
+    }
+    for other in ["received fatal alert: HandshakeFailure", "invalid peer certificate: UnknownIssuer"] {
+        assert_eq!(cause(other.to_owned()), other);
+    }
+}
