@@ -12,6 +12,7 @@ mod languages;
 mod pasted;
 mod recipes;
 mod secrets;
+mod several_lines;
 mod status;
 mod versions;
 mod wait;
