@@ -19,11 +19,21 @@ static IS_INTERRUPTED: AtomicBool = AtomicBool::new(false);
 static IS_COMMAND_RUNNING: AtomicBool = AtomicBool::new(false);
 /// Whether the first SIGINT came while no command was running.
 static IS_INTERRUPTED_WITHOUT_COMMAND: AtomicBool = AtomicBool::new(false);
+/// Whether SIGINT or SIGTERM came while a command was running.
+static WAS_COMMAND_ASKED_TO_STOP: AtomicBool = AtomicBool::new(false);
 
-extern "C" fn note_interrupt(_: i32) {
-    if !IS_INTERRUPTED.swap(true, Ordering::Relaxed) {
-        IS_INTERRUPTED_WITHOUT_COMMAND.store(!IS_COMMAND_RUNNING.load(Ordering::Relaxed), Ordering::Relaxed);
+/// The handler of SIGINT and SIGTERM.
+extern "C" fn note_stop(signal: i32) {
+    let is_command_running = IS_COMMAND_RUNNING.load(Ordering::Relaxed);
+    WAS_COMMAND_ASKED_TO_STOP.fetch_or(is_command_running, Ordering::Relaxed);
+    if signal == libc::SIGINT && !IS_INTERRUPTED.swap(true, Ordering::Relaxed) {
+        IS_INTERRUPTED_WITHOUT_COMMAND.store(!is_command_running, Ordering::Relaxed);
     }
+}
+
+/// Whether SIGINT or SIGTERM came while a command was running.
+pub(crate) fn was_command_asked_to_stop() -> bool {
+    WAS_COMMAND_ASKED_TO_STOP.load(Ordering::Relaxed)
 }
 
 /// Records that a command has started or exited.
@@ -39,10 +49,12 @@ impl Signals {
     pub(crate) fn listen() -> CliResult<Self> {
         // A second time, this would replace tokio's handler.
         static IS_INSTALLED: AtomicBool = AtomicBool::new(false);
-        if !is_ignored(libc::SIGINT) && !IS_INSTALLED.swap(true, Ordering::Relaxed) {
-            // tokio's handler chains to this one. `next` would see SIGINT too late if the command exits first.
-            // SAFETY: the handler only sets an atomic flag.
-            unsafe { libc::signal(libc::SIGINT, note_interrupt as extern "C" fn(i32) as libc::sighandler_t) };
+        if !IS_INSTALLED.swap(true, Ordering::Relaxed) {
+            // tokio's handler chains to this one. `next` would see the signal too late if the command exits first.
+            for signal in [libc::SIGINT, libc::SIGTERM].into_iter().filter(|signal| !is_ignored(*signal)) {
+                // SAFETY: the handler only sets atomic flags.
+                unsafe { libc::signal(signal, note_stop as extern "C" fn(i32) as libc::sighandler_t) };
+            }
         }
         let listen = |number: i32| signal(SignalKind::from_raw(number)).map(|signal| (number, signal));
         let signals: Result<_, _> =

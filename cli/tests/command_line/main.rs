@@ -13,5 +13,6 @@ mod register;
 mod shell;
 mod signals;
 mod test_server;
+mod unattended;
 mod unavailable;
 mod usage;

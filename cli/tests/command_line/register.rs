@@ -10,7 +10,7 @@ use tokio::net::TcpListener;
 
 use crate::shell::{Job, Shell, children};
 
-async fn until_registered(shell: &Shell, wanted: usize) {
+pub(crate) async fn until_registered(shell: &Shell, wanted: usize) {
     let has_count = async || (shell.client.discover("api").await.unwrap().instances.len() == wanted).then_some(());
     eventually(WAIT_TIMEOUT, "the instances", has_count).await;
 }

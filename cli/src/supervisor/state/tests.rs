@@ -69,3 +69,22 @@ fn check(events: &[Event]) {
 fn no_order_of_events_loses_a_signal_a_revocation_or_a_stop() {
     assert!(explore(&mut Vec::new()) > 10_000);
 }
+
+#[test]
+fn with_a_drain_signals_wait_for_the_pause_and_a_second_stop_only_ends_it() {
+    let [interrupt, terminate] = STOP_SIGNALS;
+    let (withdraw, drain, pass_on) = (Action::Withdraw, Action::Drain, Action::PassOn(libc::SIGTERM));
+    for (events, expected) in [
+        (&[terminate, Event::Withdrawn][..], &[withdraw, drain][..]),
+        (&[terminate, Event::Withdrawn, Event::Drained], &[withdraw, drain, pass_on]),
+        (&[terminate, Event::Withdrawn, interrupt], &[withdraw, drain, pass_on]),
+        (&[terminate, Event::Withdrawn, interrupt, Event::Drained], &[withdraw, drain, pass_on]),
+        (&[terminate, interrupt], &[withdraw]),
+        (&[terminate, interrupt, Event::Withdrawn], &[withdraw, pass_on]),
+        (&[terminate, Event::Withdrawn, interrupt, terminate], &[withdraw, drain, pass_on, pass_on]),
+        (&[terminate, Event::Withdrawn, Event::Drained, terminate], &[withdraw, drain, pass_on, pass_on]),
+    ] {
+        let mut state = State::new(true);
+        assert_eq!(events.iter().flat_map(|event| state.on(*event)).collect::<Vec<_>>(), expected, "{events:?}");
+    }
+}
