@@ -1,8 +1,10 @@
 //! Valid and invalid certificates for tests, as PEM strings and as files.
 
 use std::fs;
+use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
+use std::time::{SystemTime, UNIX_EPOCH};
 
 use rcgen::{BasicConstraints, CertificateParams, CertifiedIssuer, DnType, ExtendedKeyUsagePurpose, IsCa, KeyPair};
 use tempfile::TempDir;
@@ -43,8 +45,9 @@ pub struct Pki {
     pub foreign_ca: Identity,
     /// A client certificate of the foreign authority.
     pub foreign_client: Identity,
+    issuer: CertifiedIssuer<'static, KeyPair>,
     /// Dropping this deletes the files.
-    _dir: TempDir,
+    dir: TempDir,
 }
 
 impl Pki {
@@ -63,8 +66,18 @@ impl Pki {
             foreign_client: signed(path, "foreign-client", &["client"], &foreign),
             ca: Identity::save(path, "ca", ca.pem(), ca.key()),
             foreign_ca: Identity::save(path, "foreign-ca", foreign.pem(), foreign.key()),
-            _dir: dir,
+            issuer: ca,
+            dir,
         })
+    }
+
+    /// Replaces the files of `server` or `client` with a certificate that has this validity.
+    pub fn renew(&self, name: &str, validity: Range<SystemTime>) -> Identity {
+        let date =
+            |time: SystemTime| rcgen::date_time_ymd(1970, 1, 1) + time.duration_since(UNIX_EPOCH).expect("later");
+        let mut params = leaf(name, &["localhost", "127.0.0.1"]);
+        (params.not_before, params.not_after) = (date(validity.start), date(validity.end));
+        sign(self.dir.path(), name, &params, &self.issuer)
     }
 }
 
@@ -96,6 +109,10 @@ fn self_signed(dir: &Path, name: &str, names: &[&str]) -> Identity {
 }
 
 fn signed(dir: &Path, name: &str, names: &[&str], ca: &CertifiedIssuer<'static, KeyPair>) -> Identity {
+    sign(dir, name, &leaf(name, names), ca)
+}
+
+fn leaf(name: &str, names: &[&str]) -> CertificateParams {
     let names: Vec<String> = names.iter().map(|&name| name.to_owned()).collect();
     let mut params = CertificateParams::new(names).expect("valid names");
     params.distinguished_name.push(DnType::CommonName, name);
@@ -103,6 +120,10 @@ fn signed(dir: &Path, name: &str, names: &[&str], ca: &CertifiedIssuer<'static, 
     // certificate.
     params.extended_key_usages = vec![ExtendedKeyUsagePurpose::ServerAuth, ExtendedKeyUsagePurpose::ClientAuth];
     params.use_authority_key_identifier_extension = true;
+    params
+}
+
+fn sign(dir: &Path, name: &str, params: &CertificateParams, ca: &CertifiedIssuer<'static, KeyPair>) -> Identity {
     let key = KeyPair::generate().expect("a key");
     let cert = params.signed_by(&key, ca).expect("a certificate");
     Identity::save(dir, name, cert.pem(), &key)

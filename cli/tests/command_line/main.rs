@@ -2,6 +2,7 @@
 
 #![cfg(target_os = "linux")]
 
+mod certificates;
 mod check;
 mod completion;
 mod config;
