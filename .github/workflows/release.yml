@@ -1,8 +1,14 @@
 # Makes a release from a tag such as v0.6.0. Started by hand, it is a rehearsal: it builds and checks the same files, and
-# publishes nothing. Each job can be run again. xtask/release/README.md lists what to set up, and the steps.
+# publishes nothing, unless it is started on a tag with `publish`. Each job can be run again. xtask/release/README.md lists
+# what to set up, and the steps.
 name: release
 on:
   workflow_dispatch:
+    inputs:
+      publish:
+        description: Publish the packages of this tag. Needs the variable PUBLISH
+        type: boolean
+        default: false
   push:
     tags: ["v*"]
 
@@ -16,11 +22,14 @@ jobs:
   linux:
     runs-on: ubuntu-24.04
     steps:
+      - name: Refuse to publish a branch, or without PUBLISH
+        if: inputs.publish && (github.ref_type != 'tag' || vars.PUBLISH != 'true')
+        run: echo "::error::publish needs a tag, and the variable PUBLISH set to true" && exit 1
       - uses: actions/checkout@v6
       - uses: ./.github/actions/setup
       - run: tools/set-repository "$GITHUB_SERVER_URL/$GITHUB_REPOSITORY"
       - name: Compare the tag with the version
-        if: github.event_name == 'push'
+        if: github.event_name == 'push' || inputs.publish
         run: test "$GITHUB_REF_NAME" = "v$(cargo pkgid --package gocore-etcd-core | sed 's/.*[#@]//')"
       - run: cargo xtask dist
       - name: Install and use the packages, also those for Arm and musl
@@ -73,7 +82,7 @@ jobs:
       - name: Add the wheel for macOS to the checksums
         run: cd dist && rm -f SHA256SUMS && sha256sum -- * > /tmp/SHA256SUMS && mv /tmp/SHA256SUMS .
       - name: Attach the files to the release
-        if: github.event_name == 'push'
+        if: github.event_name == 'push' || inputs.publish
         run: |
           if gh release view "$GITHUB_REF_NAME"; then
             gh release upload "$GITHUB_REF_NAME" --clobber dist/*
@@ -89,7 +98,7 @@ jobs:
   # Not the wheel etcd3: that name on PyPI belongs to python-etcd3.
   pypi:
     needs: release
-    if: ${{ !cancelled() && needs.release.result == 'success' && github.event_name == 'push' && vars.PUBLISH == 'true' }}
+    if: ${{ !cancelled() && needs.release.result == 'success' && (github.event_name == 'push' || inputs.publish) && vars.PUBLISH == 'true' }}
     strategy:
       fail-fast: false
       matrix:
@@ -117,7 +126,7 @@ jobs:
 
   crate:
     needs: release
-    if: ${{ !cancelled() && needs.release.result == 'success' && github.event_name == 'push' && vars.PUBLISH == 'true' }}
+    if: ${{ !cancelled() && needs.release.result == 'success' && (github.event_name == 'push' || inputs.publish) && vars.PUBLISH == 'true' }}
     runs-on: ubuntu-24.04
     environment: crate
     steps:

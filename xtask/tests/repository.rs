@@ -41,6 +41,10 @@ fn the_address_reaches_the_metadata_and_the_links() {
         let text = fs::read_to_string(copy.path().join(file)).expect("read");
         assert!(text.contains(ADDRESS) && !text.contains("https://…") && !text.contains("](docs/"), "{file}:\n{text}");
     }
+    for page in ["README.md", "docs/installing.md"] {
+        let text = fs::read_to_string(copy.path().join(page)).expect("read");
+        assert!(!text.contains("published yet") && !text.contains("packages yet"), "{page}:\n{text}");
+    }
     let front_page = fs::read_to_string(copy.path().join("core/README.md")).expect("read");
     assert!(front_page.split("](").skip(1).all(|link| link.starts_with(ADDRESS)), "{front_page}");
     assert_eq!(run(ADDRESS).status.code(), Some(1), "a second run would repeat keys");
