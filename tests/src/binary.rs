@@ -112,6 +112,17 @@ impl Etcd {
     }
 }
 
+/// A command that runs `etcdctl` or `etcdutl`, without their environment variables. Go builds them, once.
+///
+/// # Panics
+/// If the build fails.
+pub fn tool(name: &str) -> tokio::process::Command {
+    let path = fetch::build_tool_with_go(&Machine::current(), name).unwrap_or_else(|why| panic!("{name}: {why}"));
+    let mut command = tokio::process::Command::new(path);
+    command.env_clear().kill_on_drop(true);
+    command
+}
+
 impl fmt::Display for Etcd {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "etcd {} (", self.version)?;

@@ -47,15 +47,31 @@ impl GoMod {
 /// Builds etcd, once. Takes about a minute.
 pub(super) fn build_with_go(machine: &Machine, go_mod: GoMod) -> Result<PathBuf, String> {
     store::get_or_create(&machine.binaries_dir, &format!("etcd-{}", go_mod.version()), |binary| {
-        let go = machine.in_path("go").ok_or("there is no `go` on PATH")?;
+        let mut build = go_build(machine, "tools/etcd", binary)?;
         eprintln!("gocore_etcd: building etcd {} with Go, once (two minutes or more) ...", go_mod.version());
-        let mut build = Command::new(go);
-        build.current_dir(super::workspace().join("tools/etcd"));
-        // Without cgo no C compiler is needed. Without symbols linking is faster and the file is a third smaller.
-        build.env("CGO_ENABLED", "0").env_remove("GOFLAGS");
-        build.args(["build", "-trimpath", "-ldflags=-s -w", "-modfile", go_mod.name, "-o"]).arg(binary).arg(".");
+        build.args(["-modfile", go_mod.name, "."]);
         run(build)
     })
+}
+
+/// Builds `etcdctl` or `etcdutl`, once.
+pub(super) fn build_tool_with_go(machine: &Machine, name: &str) -> Result<PathBuf, String> {
+    store::get_or_create(&machine.binaries_dir, name, |binary| {
+        let mut build = go_build(machine, "tools/etcdctl", binary)?;
+        eprintln!("gocore_etcd: building {name} with Go, once ...");
+        build.arg(format!("go.etcd.io/etcd/{name}/v3"));
+        run(build)
+    })
+}
+
+/// The command that builds `binary` in a module of the workspace. It lacks the package.
+fn go_build(machine: &Machine, module: &str, binary: &Path) -> Result<Command, String> {
+    let mut build = Command::new(machine.in_path("go").ok_or("there is no `go` on PATH")?);
+    build.current_dir(super::workspace().join(module));
+    // Without cgo no C compiler is needed. Without symbols linking is faster and the file is a third smaller.
+    build.env("CGO_ENABLED", "0").env_remove("GOFLAGS");
+    build.args(["build", "-trimpath", "-ldflags=-s -w", "-o"]).arg(binary);
+    Ok(build)
 }
 
 /// Downloads etcd (19 MB), once. Installs nothing.

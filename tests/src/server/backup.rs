@@ -45,6 +45,15 @@ impl Server {
         self.options.flags.push("--initial-cluster-token=new".to_owned());
     }
 
+    /// Kills the server if it runs, and deletes its data. Returns the flags with which `etcdutl snapshot restore` writes
+    /// new data for it.
+    pub fn prepare_restore(&mut self) -> Vec<String> {
+        self.kill_and_delete_data();
+        let flags = super::flags::flags(self.etcd(), &self.options, &self.membership, &self.ports, self.dir.path());
+        let names = ["--name=", "--data-dir=", "--initial-cluster=", "--initial-advertise-peer-urls="];
+        flags.into_iter().filter(|flag| names.iter().any(|name| flag.starts_with(name))).collect()
+    }
+
     fn kill_and_delete_data(&mut self) {
         self.kill();
         fs::remove_dir_all(self.data_dir()).expect("the server's data can be removed");

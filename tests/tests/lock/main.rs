@@ -9,6 +9,7 @@ mod basics;
 mod cancel;
 mod close;
 mod cluster;
+mod etcd_tools;
 mod exclusion;
 mod fixtures;
 mod foreign;

@@ -1,0 +1,126 @@
+//! Our locks together with etcd's own tools, used as the manual says: etcdctl, etcdutl and the Lock service.
+
+use std::process::Stdio;
+use std::time::Duration;
+
+use gocore_etcd_core::Client;
+use gocore_etcd_tests::binary::tool;
+use gocore_etcd_tests::{Server, documents, eventually, needs, needs_etcd};
+use tokio::io::{AsyncBufReadExt, BufReader};
+use tokio::process::Command;
+use tokio::time::timeout;
+
+use crate::fixtures::{WAIT_TIMEOUT, client_of};
+
+const TTL: Duration = Duration::from_secs(120);
+
+fn etcdctl(server: &Server, arguments: &str) -> Command {
+    let mut command = tool("etcdctl");
+    command.args(["--endpoints", &server.endpoint()]).args(arguments.split(' '));
+    command
+}
+
+async fn output_of(command: &mut Command) -> String {
+    let output = command.output().await.expect("it runs");
+    assert!(output.status.success(), "{command:?}: {output:?}");
+    String::from_utf8(output.stdout).expect("text")
+}
+
+/// The arguments on the first line of a command in docs/deployment.md.
+fn documented(program: &str, start: &str) -> String {
+    let code: String = documents::blocks_of("docs/deployment.md", "sh").into_iter().map(|block| block.code).collect();
+    let arguments =
+        code.lines().find_map(|line| line.strip_prefix(program)?.strip_prefix(' ').filter(|it| it.starts_with(start)));
+    arguments.expect("the page has it").trim_end_matches([' ', '\\']).to_owned()
+}
+
+async fn next_token(client: &Client) -> i64 {
+    let lock = eventually(WAIT_TIMEOUT, "the lock is free", async || client.lock("report", TTL).await.ok()).await;
+    lock.unlock().await.expect("unlock");
+    lock.token()
+}
+
+async fn until_contenders(client: &Client, count: usize) {
+    let has_count = async || (client.contenders("a").await.expect("contenders").len() == count).then_some(());
+    eventually(WAIT_TIMEOUT, "the contenders", has_count).await;
+}
+
+#[tokio::test]
+#[ignore = "takes long; `cargo xtask test --all` runs it"]
+async fn tokens_keep_growing_after_the_documented_restore_and_fall_after_a_plain_one() {
+    needs!(Go);
+    needs_etcd!("3.7.0", "the data that this etcdutl writes");
+    let restore = documented("etcdutl", "snapshot restore");
+    for (restore, grows) in [(&*restore, true), ("snapshot restore backup.db", false)] {
+        let (mut server, folder) = (Server::plain().await, tempfile::tempdir().expect("a folder"));
+        let client = client_of(&server).await;
+        let in_backup = client.lock("in the backup", TTL).await.expect("lock");
+        output_of(etcdctl(&server, &documented("etcdctl", "snapshot save")).current_dir(&folder)).await;
+        for _ in 0..100 {
+            next_token(&client).await;
+        }
+        let later = client.lock("later", TTL).await.expect("lock");
+
+        let member = server.prepare_restore();
+        output_of(tool("etcdutl").args(restore.split(' ')).args(member).current_dir(&folder)).await;
+        server.restart().await;
+        timeout(WAIT_TIMEOUT, later.lost()).await.expect("the backup does not have it");
+        let token = next_token(&client).await;
+        assert_eq!(token > later.token(), grows, "{restore}: {token} after {}", later.token());
+        in_backup.put("/data", "v").await.expect("it is still held");
+    }
+}
+
+#[tokio::test]
+#[ignore = "takes long; `cargo xtask test --all` runs it"]
+async fn etcdctl_lock_and_our_lock_exclude_each_other() {
+    needs!(Go);
+    let server = Server::plain().await;
+    let client = client_of(&server).await;
+    let ours = client.lock("a", TTL).await.expect("lock");
+    let mut theirs = etcdctl(&server, "lock /go-core/locks/a").stdout(Stdio::piped()).spawn().expect("it runs");
+    let mut lines = BufReader::new(theirs.stdout.take().expect("piped")).lines();
+    until_contenders(&client, 2).await;
+    assert!(timeout(Duration::from_secs(1), lines.next_line()).await.is_err(), "etcdctl waits");
+    ours.unlock().await.expect("unlock");
+    let key = timeout(WAIT_TIMEOUT, lines.next_line()).await.expect("etcdctl owns it").expect("text");
+    assert!(key.is_some_and(|key| key.starts_with("/go-core/locks/a/")));
+    assert!(client.try_lock("a", TTL).await.expect("try_lock").is_none());
+    // SAFETY: plain system call; the process is our child and not yet waited for.
+    assert_eq!(unsafe { libc::kill(theirs.id().expect("it runs").cast_signed(), libc::SIGTERM) }, 0);
+    drop(timeout(WAIT_TIMEOUT, client.lock("a", TTL)).await.expect("etcdctl has released it").expect("lock"));
+}
+
+#[tokio::test]
+async fn the_lock_service_and_our_lock_exclude_each_other() {
+    let server = Server::plain().await;
+    let (client, mut etcd) = (client_of(&server).await, server.client().await);
+    let ours = client.lock("a", TTL).await.expect("lock");
+    let mut service = etcd.lock_client();
+    let mut theirs = tokio::spawn(async move { service.lock("/go-core/locks/a", None).await });
+    until_contenders(&client, 2).await;
+    assert!(timeout(Duration::from_secs(1), &mut theirs).await.is_err(), "the service waits");
+    ours.unlock().await.expect("unlock");
+    let theirs = timeout(WAIT_TIMEOUT, theirs).await.expect("the service owns it").expect("no panic").expect("lock");
+    assert!(client.try_lock("a", TTL).await.expect("try_lock").is_none());
+    etcd.unlock(theirs.key()).await.expect("unlock");
+    drop(timeout(WAIT_TIMEOUT, client.lock("a", TTL)).await.expect("the service has released it").expect("lock"));
+}
+
+#[tokio::test]
+#[ignore = "takes long; `cargo xtask test --all` runs it"]
+async fn the_commands_of_troubleshooting_free_one_lock_of_a_session() {
+    needs!(Go);
+    let server = Server::plain().await;
+    let (client, waiter) = (client_of(&server).await, client_of(&server).await);
+    let (stuck, other) = (client.lock("a", TTL).await.expect("lock"), client.lock("b", TTL).await.expect("lock"));
+    let next = tokio::spawn(async move { waiter.lock("a", TTL).await.map(drop) });
+    until_contenders(&client, 2).await;
+    let page = include_str!("../../../docs/troubleshooting.md");
+    let list = page.split('`').find_map(|code| code.strip_prefix("etcdctl get ")).expect("the page has it");
+    let keys = output_of(&mut etcdctl(&server, &format!("get {}", list.replace("NAME", "a")))).await;
+    output_of(&mut etcdctl(&server, &format!("del {}", keys.lines().next().expect("a key")))).await;
+    timeout(WAIT_TIMEOUT, stuck.lost()).await.expect("its owner notices it");
+    timeout(WAIT_TIMEOUT, next).await.expect("the waiter owns it").expect("no panic").expect("lock");
+    assert!(other.is_held());
+}
