@@ -34,7 +34,7 @@ impl Grant {
 /// The roles that the commands in docs/deployment.md create.
 fn roles() -> BTreeMap<String, Vec<Grant>> {
     let mut roles = BTreeMap::new();
-    for block in documents::blocks_of("docs/deployment.md", "sh") {
+    for block in documents::blocks_of("docs/deployment.md", "sh").into_iter().filter(|it| it.code.contains(" role ")) {
         for line in block.code.lines() {
             match line.split_whitespace().collect::<Vec<_>>()[..] {
                 ["etcdctl", "role", "add", name] => drop(roles.insert(name.to_owned(), Vec::new())),
