@@ -66,7 +66,7 @@ async fn with_aws_lc_rs_alone_the_client_has_tls_and_rustls_has_one_provider() {
     let guide = block_with("rust", "install_default");
     let install = guide.lines().find(|line| line.contains("install_default")).expect("a line");
     // This panics if there are two providers. It installs one, so it comes after the client has found its own.
-    let own_tls = "let _builder = rustls::ClientConfig::builder();\n    println!(";
+    let own_tls = "#[allow(deprecated)] let _builder = rustls::ClientConfig::builder();\n    println!(";
     let without_installing = guide.replace(install, "").replace("println!(", own_tls);
 
     let pki = Pki::new();
