@@ -14,6 +14,11 @@ use crate::fixtures::{WAIT_TIMEOUT, client_of};
 
 const TTL: Duration = Duration::from_secs(120);
 
+/// Call this before a client exists. The first build blocks the test's runtime for minutes, so leases would expire.
+fn build_tools() {
+    drop(["etcdctl", "etcdutl"].map(tool));
+}
+
 fn etcdctl(server: &Server, arguments: &str) -> Command {
     let mut command = tool("etcdctl");
     command.args(["--endpoints", &server.endpoint()]).args(arguments.split(' '));
@@ -50,6 +55,7 @@ async fn until_contenders(client: &Client, count: usize) {
 async fn tokens_keep_growing_after_the_documented_restore_and_fall_after_a_plain_one() {
     needs!(Go);
     needs_etcd!("3.7.0", "the data that this etcdutl writes");
+    build_tools();
     let restore = documented("etcdutl", "snapshot restore");
     for (restore, grows) in [(&*restore, true), ("snapshot restore backup.db", false)] {
         let (mut server, folder) = (Server::plain().await, tempfile::tempdir().expect("a folder"));
@@ -75,6 +81,7 @@ async fn tokens_keep_growing_after_the_documented_restore_and_fall_after_a_plain
 #[ignore = "takes long; `cargo xtask test --all` runs it"]
 async fn etcdctl_lock_and_our_lock_exclude_each_other() {
     needs!(Go);
+    build_tools();
     let server = Server::plain().await;
     let client = client_of(&server).await;
     let ours = client.lock("a", TTL).await.expect("lock");
@@ -111,6 +118,7 @@ async fn the_lock_service_and_our_lock_exclude_each_other() {
 #[ignore = "takes long; `cargo xtask test --all` runs it"]
 async fn the_commands_of_troubleshooting_free_one_lock_of_a_session() {
     needs!(Go);
+    build_tools();
     let server = Server::plain().await;
     let (client, waiter) = (client_of(&server).await, client_of(&server).await);
     let (stuck, other) = (client.lock("a", TTL).await.expect("lock"), client.lock("b", TTL).await.expect("lock"));
