@@ -1,9 +1,10 @@
 //! The result of a write, `--if-version`, `--version`, `--stdin` and `import --dry-run`.
 
 use std::fs::{self, File};
+use std::time::Duration;
 
 use gocore_etcd_core::etcd_client::Permission;
-use gocore_etcd_tests::Server;
+use gocore_etcd_tests::{Auth, Server, ServerOptions};
 use serde_json::json;
 
 use crate::shell::{CommandOutput, Shell};
@@ -100,7 +101,9 @@ async fn a_value_is_read_from_standard_input() {
 
 #[tokio::test]
 async fn a_dry_run_refuses_what_the_import_refuses_and_writes_nothing() {
-    let server = Server::with_restricted_user().await;
+    // With etcd's default limit, the values would be so large that a debug build computes for over a second.
+    let options = ServerOptions::new().flag("--max-request-bytes=300000");
+    let server = Server::start(options.auth(Auth::simple(Duration::from_secs(300)).prefix("/go-core/.gocore/"))).await;
     server.grant_permission(Permission::read("/go-core/config/").with_prefix()).await;
     for prefix in ["/go-core/config/app/", "/go-core/.gocore-history/app/", "/go-core/config/unrecorded/"] {
         server.grant_permission(Permission::read_write(prefix).with_prefix()).await;
@@ -113,8 +116,8 @@ async fn a_dry_run_refuses_what_the_import_refuses_and_writes_nothing() {
     let revision = async || etcd.kv_client().get("/go-core/config/a", None).await.unwrap().header().unwrap().revision();
     let (file, long_message) = (tempfile::NamedTempFile::new().unwrap(), "m".repeat(2000));
     for (name, size, flags, code) in [
-        ("app", 1_000_000, &[][..], 0),
-        ("app", 1_600_000, &[], 70),
+        ("app", 280_000, &[][..], 0),
+        ("app", 320_000, &[], 70),
         ("app", 1, &["-m", &long_message], 64),
         ("app", 1, &["--if-version", "7"], 75),
         ("unrecorded", 1, &[], 0),
