@@ -4,7 +4,7 @@ use std::path::PathBuf;
 use std::{env, fs};
 
 /// One needs aws-lc-rs, which the workspace does not build, and the other one is the example `grpc_client`.
-const TESTED_ELSEWHERE: [&str; 2] = ["tls_providers", "grpc_with_tonic"];
+const TESTED_ELSEWHERE: [&str; 2] = ["crypto_providers", "grpc_with_tonic"];
 
 fn main() {
     let page = "../../docs/rust.md";
