@@ -22,10 +22,15 @@ const LONGEST: [&str; 7] = ["c_abi", "python", "client", "demo", "languages", "i
 /// The program whose tests compile with optimization. Beside it, a lease could expire for lack of CPU time.
 const RUNS_ALONE: &str = "--test optimized";
 
-/// The programs with ignored tests that overload etcd on purpose, and the word in the names of these tests. They cannot
-/// tell a busy machine from their own load, so they run alone too.
-const WITH_OVERLOAD: [&str; 2] = ["--test client", "--test command_line"];
-const OVERLOAD: &str = "under_overload";
+/// The ignored tests that run alone too: their program, and a part of their names.
+const TESTS_THAT_RUN_ALONE: [(&str, &str); 3] = [
+    // These overload etcd on purpose, and cannot tell a busy machine from their own load.
+    ("--test client", "under_overload"),
+    ("--test command_line", "under_overload"),
+    // Free-threaded CPython yields the processor many times before it waits for a lock. Beside the other programs, one
+    // such wait can take a second, and `close` waits only 2.5 s for running work.
+    ("--test python", "without_the_gil"),
+];
 
 /// The examples in the documentation. Cargo compiles them when they run.
 const DOCTESTS: &str = "--doc";
@@ -56,14 +61,15 @@ pub(super) fn all(
     if includes_ignored {
         for (name, program) in &mut programs {
             program.arg(INCLUDE_IGNORED);
-            if WITH_OVERLOAD.contains(&name.as_str()) {
-                program.args(["--skip", OVERLOAD]);
+            if let Some(filter) = tests_that_run_alone(name) {
+                program.args(["--skip", filter]);
             }
         }
-        let with_overload = messages.iter().filter_map(program).filter(|(name, _)| WITH_OVERLOAD.contains(&&**name));
-        for (name, mut program) in with_overload {
-            program.args([INCLUDE_IGNORED, OVERLOAD]);
-            programs.push((format!("--all {name} {OVERLOAD}"), program));
+        for (name, mut program) in messages.iter().filter_map(program) {
+            if let Some(filter) = tests_that_run_alone(&name) {
+                program.args([INCLUDE_IGNORED, filter]);
+                programs.push((format!("--all {name} {filter}"), program));
+            }
         }
     }
     programs.push((DOCTESTS.to_owned(), test(DOCTESTS)));
@@ -94,10 +100,16 @@ pub(super) fn all(
     result.into_inner().unwrap_or_else(PoisonError::into_inner).0
 }
 
+/// The filter that selects those tests of a program that run alone.
+fn tests_that_run_alone(program: &str) -> Option<&'static str> {
+    TESTS_THAT_RUN_ALONE.iter().find(|(name, _)| *name == program).map(|(_, filter)| *filter)
+}
+
 /// Calls `run` for each named program: for `at_a_time` in parallel, and at last for those that run alone.
 fn schedule<T: Send>(programs: Vec<(String, T)>, at_a_time: usize, run: impl Fn(&str, T) + Sync) {
-    let (alone, mut together): (Vec<_>, Vec<_>) =
-        programs.into_iter().partition(|(name, _)| name == RUNS_ALONE || name.ends_with(OVERLOAD));
+    let runs_alone =
+        |name: &str| name == RUNS_ALONE || TESTS_THAT_RUN_ALONE.iter().any(|(_, filter)| name.ends_with(filter));
+    let (alone, mut together): (Vec<_>, Vec<_>) = programs.into_iter().partition(|(name, _)| runs_alone(name));
     let rank = |name: &str| LONGEST.iter().position(|long| name == format!("--test {long}"));
     together.sort_by_key(|(name, _)| rank(name).unwrap_or(LONGEST.len()));
     let waiting = Mutex::new(together.into_iter());
@@ -184,6 +196,18 @@ mod tests {
             *ended += 1;
         });
         assert_eq!(ended.into_inner().unwrap(), names.len());
+    }
+
+    #[test]
+    fn free_threaded_python_starts_after_all_other_programs_have_ended() {
+        let filter = tests_that_run_alone("--test python").unwrap();
+        assert!(include_str!("../../../tests/tests/python/package.rs").contains(&format!("{filter}()")));
+        let alone = format!("--all --test python {filter}");
+        let order = Mutex::new(Vec::new());
+        schedule(vec![(alone.clone(), ()), ("--lib".to_owned(), ())], 1, |name, ()| {
+            order.lock().unwrap().push(name.to_owned());
+        });
+        assert_eq!(order.into_inner().unwrap(), ["--lib", &alone]);
     }
 
     #[test]
