@@ -28,9 +28,9 @@ const SERIAL: &str = "--serial";
 /// to expire or a leader to be elected.
 pub(crate) const THREADS: &str = "6";
 
-/// Terminates a test binary that hangs, so that the others still run. It allows each binary 75 minutes: with
+/// Terminates a test binary that hangs, so that the others still run. It allows each binary two hours: with
 /// `--all`, three of them share the cores, and one builds the library with sanitizers.
-const TIMEOUT_COMMAND: [&str; 4] = ["timeout", "--foreground", "--kill-after=10", "4500"];
+const TIMEOUT_COMMAND: [&str; 4] = ["timeout", "--foreground", "--kill-after=10", "7200"];
 
 /// How much runs at the same time.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
