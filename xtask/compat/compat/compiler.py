@@ -2,6 +2,7 @@
 
 import os
 import re
+import shutil
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
@@ -10,6 +11,13 @@ from clang.cindex import Cursor, Diagnostic, Index, TranslationUnit
 
 from .tools import NotCheckedError, failure, run
 from .tree import Tree
+
+# How programs include other libraries, and the names of these for pkg-config and in Debian.
+_LIBRARIES = [
+    ("<grpcpp/", "grpc++", "libgrpc++-dev"),
+    ("<fmt/", "fmt", "libfmt-dev"),
+    ("<uv.h>", "libuv", "libuv1-dev"),
+]
 
 
 def declarations(header: Path, standard: str) -> list[Cursor]:
@@ -30,11 +38,26 @@ def declarations(header: Path, standard: str) -> list[Cursor]:
 
 
 def programs(tree: Tree, pattern: str) -> list[Path]:
-    """Return the examples and tests with such a name."""
+    """Return the examples and tests with such a name, without those that need a missing library."""
     found = [file for folder in ("examples", "tests") for file in (tree.root / folder).rglob(pattern)]
     if not found:
         raise NotCheckedError(f"{tree.root} has no example or test named {pattern}")
-    return found
+    return list(filter(_has_dependencies, found))
+
+
+def _has_dependencies(file: Path) -> bool:
+    for include, library, package in _LIBRARIES:
+        if include in file.read_text() and not _is_installed(library):
+            message = f"{file.name} needs {library} (Debian: apt install {package} pkg-config)"
+            if os.environ.get("CI") == "true":
+                raise NotCheckedError(message)
+            print(f"not compiled: {message}")
+            return False
+    return True
+
+
+def _is_installed(library: str) -> bool:
+    return bool(shutil.which("pkg-config")) and not run("pkg-config", "--exists", library, check=False).returncode
 
 
 def errors(commands: dict[Path, list[str]], headers: Tree) -> Iterator[str]:

@@ -1,12 +1,10 @@
 """Compiles the release's C++ examples and tests with today's headers, and compares the public types."""
 
-import os
-import shutil
 from collections.abc import Iterator
 from pathlib import Path
 
 from . import compiler, cpp_types
-from .tools import NotCheckedError, run
+from .tools import run
 from .tree import Tree
 
 _COMPILER = ["c++", "-std=c++17"]
@@ -17,15 +15,13 @@ _FLAGS = {
     "formats.cpp": ["-DFMT_HEADER_ONLY"],
     "mixed_versions.cpp": [],
 }
-# The folders of other libraries' headers, and their names for pkg-config.
-_LIBRARIES = {"grpcpp": "grpc++", "fmt": "fmt"}
 
 
 def breaks(old: Tree, new: Tree) -> Iterator[str]:
     """Yield the changes of types, and the errors of the compiler."""
     yield from cpp_types.breaks(old, new)
     precompiled = ["-include", str(_precompiled_header(new))]
-    files = filter(_has_dependencies, compiler.programs(old, "*.cpp"))
+    files = compiler.programs(old, "*.cpp")
     yield from compiler.errors({file: _COMPILER + _FLAGS.get(file.name, precompiled) for file in files}, new)
 
 
@@ -35,16 +31,3 @@ def _precompiled_header(tree: Tree) -> Path:
         header.write_text("#include <gocore_etcd.hpp>\n")
         run(*_COMPILER, f"-I{tree.root}/include", header, "-o", compiled)
     return header
-
-
-def _has_dependencies(file: Path) -> bool:
-    library = next((name for folder, name in _LIBRARIES.items() if f"<{folder}/" in file.read_text()), None)
-    if library is None:
-        return True
-    if shutil.which("pkg-config") and not run("pkg-config", "--exists", library, check=False).returncode:
-        return True
-    message = f"{file.name} needs {library} (Debian: apt install lib{library}-dev pkg-config)"
-    if os.environ.get("CI") == "true":
-        raise NotCheckedError(message)
-    print(f"not compiled: {message}")
-    return False

@@ -10,7 +10,7 @@ from pathlib import Path
 import pytest
 
 from compat import c, cli, cpp, rust
-from compat.tools import CACHE, WORKSPACE, run
+from compat.tools import CACHE, WORKSPACE, NotCheckedError, run
 from compat.tree import Tree, released
 
 HEADER = "include/gocore_etcd.h"
@@ -114,6 +114,21 @@ def test_a_c_struct_with_its_size_may_grow(old: Tree, new: Tree) -> None:
 def test_a_break_in_c_is_found(old: Tree, new: Tree, before: str, after: str, expected: str) -> None:
     edit(new, HEADER, before, after)
     assert_reported(c.breaks(old, new), expected)
+
+
+@needs_abidiff
+def test_a_missing_library_is_named_and_is_no_break(
+    old: Tree, new: Tree, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
+) -> None:
+    (old.root / "examples/c/loop.c").write_text("#include <uv.h>\n")
+    for variable in ("PKG_CONFIG_LIBDIR", "PKG_CONFIG_PATH"):
+        monkeypatch.setenv(variable, str(old.output))
+    monkeypatch.setenv("CI", "false")
+    assert list(c.breaks(old, new)) == []
+    assert "not compiled: loop.c needs libuv" in capsys.readouterr().out
+    monkeypatch.setenv("CI", "true")
+    with pytest.raises(NotCheckedError, match="apt install libuv1-dev"):
+        list(c.breaks(old, new))
 
 
 def test_breaks_in_cpp_are_found(old: Tree, new: Tree) -> None:
