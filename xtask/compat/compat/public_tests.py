@@ -13,7 +13,8 @@ def without_private_names(source: str) -> str:
     removed = [statement for statement in kept if _PRIVATE.search(ast.unparse(statement))]
     while removed:
         kept = [statement for statement in kept if statement not in removed]
-        names = {name for statement in removed for name in _defined(statement)}
+        # Code that calls `globals` uses every name of its module.
+        names = {name for statement in removed for name in _defined(statement)} | {"globals"}
         removed = [statement for statement in kept if names & _used(statement)]
     return ast.unparse(ast.Module(kept, []))
 

@@ -23,3 +23,9 @@ def test_program(script): script.run(PROGRAM)
 def test_only_what_depends_on_a_private_name_is_removed() -> None:
     kept = without_private_names("from gocore_etcd import Client, _native" + PRIVATE + PUBLIC)
     assert kept == ast.unparse(ast.parse("from gocore_etcd import Client" + PUBLIC))
+
+
+def test_a_test_that_lists_its_module_is_kept_only_with_the_whole_module() -> None:
+    listing = "def test_listing(): assert 'test_other' in globals()\n"
+    assert "test_listing" in without_private_names(listing + "def test_other(client): client.close()")
+    assert without_private_names(listing + "def test_other(client): client._handle") == ""
