@@ -18,11 +18,14 @@ from gocore_etcd import aio
 from support.app_settings import ConfigDir, Settings
 from support.async_adapter import LoopThread
 from support.helpers import Proxy, Script
+from support.loggers import create_library_loggers
 from support.skips import pytest_make_collect_report, pytest_runtest_makereport  # noqa: F401 - hooks of pytest
 
 # A shell that runs pytest in the background makes it and its child processes ignore SIGINT. Then the tests of Ctrl-C
 # would wait forever.
 signal.signal(signal.SIGINT, signal.default_int_handler)
+
+create_library_loggers()
 
 # Whether there is a warning about an old etcd depends on the machine.
 VERSION_LOGGER = "gocore_etcd.transport.server_version"
