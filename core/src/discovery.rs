@@ -125,22 +125,22 @@ impl Client {
     }
 
     async fn instances(&self, name: &str) -> Result<Instances> {
-        let mut found = Instances { instances: Vec::new(), revision: 0, problems: Vec::new() };
-        let add_page = |page: Vec<KeyValue>| {
+        let add_page = |(instances, problems): &mut (Vec<_>, Vec<_>), page: Vec<KeyValue>| {
             for kv in page {
                 let entry = ServiceEntry::read(DISCOVER, self.keyspace(), &kv.key, &kv.value);
                 match entry.instance {
                     _ if entry.service != name => {}
-                    Ok(instance) => found.instances.push(instance),
+                    Ok(instance) => instances.push(instance),
                     Err(error) => {
-                        found.problems.push(Problem { key: String::from_utf8_lossy(&kv.key).into_owned(), error });
+                        problems.push(Problem { key: String::from_utf8_lossy(&kv.key).into_owned(), error });
                     }
                 }
             }
         };
         let (cache, requested_at) = (CachedInstances::new(self, name), SuspendAwareInstant::now());
-        let read = self.kv_client().clone().with_op(DISCOVER).for_each_page(service_range(self, name), add_page).await;
-        found.revision = read.inspect_err(|error| cache.clear_if_denied(error))?.revision;
+        let read = self.kv_client().clone().with_op(DISCOVER).collect_pages(service_range(self, name), add_page).await;
+        let ((instances, problems), revision) = read.inspect_err(|error| cache.clear_if_denied(error))?;
+        let mut found = Instances { instances, revision, problems };
         // Sorting is cheap: the entries were read in the order of their keys, so they are almost sorted by id.
         found.instances.sort_by(|a, b| a.id.cmp(&b.id));
         let listed = |instance: &Descriptor| Arc::new(ListedInstance::new(instance.clone()));

@@ -2,5 +2,6 @@
 
 mod fixtures;
 mod listing;
+mod pages;
 mod view;
 mod watch;
