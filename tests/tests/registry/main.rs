@@ -9,3 +9,4 @@ mod frozen_leader;
 mod health_check;
 mod pause;
 mod reregistration;
+mod restored;
