@@ -197,3 +197,13 @@ async fn a_candidacy_whose_resignation_is_dropped_at_any_await_leads_no_longer_a
         until_candidates(&etcd, "k", 0).await;
     }
 }
+
+#[tokio::test]
+async fn a_resign_that_is_given_up_after_one_poll_releases_the_leadership_of_a_kept_candidacy() {
+    let server = Server::plain().await;
+    let candidacy = client_of(&server).await.candidacy("k", "me", TTL).expect("candidacy");
+    eventually(WAIT_TIMEOUT, "it leads", async || candidacy.is_leader().then_some(())).await;
+    assert!(pin!(candidacy.resign()).poll(&mut Context::from_waker(Waker::noop())).is_pending());
+    until_candidates(&server.client().await, "k", 0).await;
+    candidacy.resign().await.expect("it was released");
+}
