@@ -1,5 +1,6 @@
 //! The guarantees of keys and values, tested with a real etcd. Each file contains one group of guarantees.
 
+mod abandoned_grants;
 mod batching;
 mod cluster;
 mod faults;
