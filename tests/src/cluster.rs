@@ -270,6 +270,11 @@ impl Cluster {
         self.members[i].server.restart_as_own_cluster().await;
     }
 
+    /// Kills all members and deletes their data. Returns the flags of each, see [`Server::prepare_restore`].
+    pub fn prepare_restore(&mut self) -> Vec<Vec<String>> {
+        self.members.iter_mut().map(|member| member.server.prepare_restore()).collect()
+    }
+
     /// Restarts a member without waiting until it is healthy.
     pub fn relaunch(&mut self, i: usize) {
         self.members[i].server.relaunch();

@@ -1,11 +1,11 @@
-//! Our locks together with etcd's own tools, used as the manual says: etcdctl, etcdutl and the Lock service.
+//! Our locks together with etcd's own tools, used as the manual says: etcdctl and the Lock service.
 
 use std::process::Stdio;
 use std::time::Duration;
 
 use gocore_etcd_core::Client;
 use gocore_etcd_tests::binary::tool;
-use gocore_etcd_tests::{Server, documents, eventually, needs, needs_etcd};
+use gocore_etcd_tests::{Server, eventually, needs};
 use tokio::io::{AsyncBufReadExt, BufReader};
 use tokio::process::Command;
 use tokio::time::timeout;
@@ -15,66 +15,25 @@ use crate::fixtures::{WAIT_TIMEOUT, client_of};
 const TTL: Duration = Duration::from_secs(120);
 
 /// Call this before a client exists. The first build blocks the test's runtime for minutes, so leases would expire.
-fn build_tools() {
+pub(crate) fn build_tools() {
     drop(["etcdctl", "etcdutl"].map(tool));
 }
 
-fn etcdctl(server: &Server, arguments: &str) -> Command {
+pub(crate) fn etcdctl(server: &Server, arguments: &str) -> Command {
     let mut command = tool("etcdctl");
     command.args(["--endpoints", &server.endpoint()]).args(arguments.split(' '));
     command
 }
 
-async fn output_of(command: &mut Command) -> String {
+pub(crate) async fn output_of(command: &mut Command) -> String {
     let output = command.output().await.expect("it runs");
     assert!(output.status.success(), "{command:?}: {output:?}");
     String::from_utf8(output.stdout).expect("text")
 }
 
-/// The arguments on the first line of a command in docs/deployment.md.
-fn documented(program: &str, start: &str) -> String {
-    let code: String = documents::blocks_of("docs/deployment.md", "sh").into_iter().map(|block| block.code).collect();
-    let arguments =
-        code.lines().find_map(|line| line.strip_prefix(program)?.strip_prefix(' ').filter(|it| it.starts_with(start)));
-    arguments.expect("the page has it").trim_end_matches([' ', '\\']).to_owned()
-}
-
-async fn next_token(client: &Client) -> i64 {
-    let lock = eventually(WAIT_TIMEOUT, "the lock is free", async || client.lock("report", TTL).await.ok()).await;
-    lock.unlock().await.expect("unlock");
-    lock.token()
-}
-
 async fn until_contenders(client: &Client, count: usize) {
     let has_count = async || (client.contenders("a").await.expect("contenders").len() == count).then_some(());
     eventually(WAIT_TIMEOUT, "the contenders", has_count).await;
-}
-
-#[tokio::test]
-#[ignore = "takes long; `cargo xtask test --all` runs it"]
-async fn tokens_keep_growing_after_the_documented_restore_and_fall_after_a_plain_one() {
-    needs!(Go);
-    needs_etcd!("3.7.0", "the data that this etcdutl writes");
-    build_tools();
-    let restore = documented("etcdutl", "snapshot restore");
-    for (restore, grows) in [(&*restore, true), ("snapshot restore backup.db", false)] {
-        let (mut server, folder) = (Server::plain().await, tempfile::tempdir().expect("a folder"));
-        let client = client_of(&server).await;
-        let in_backup = client.lock("in the backup", TTL).await.expect("lock");
-        output_of(etcdctl(&server, &documented("etcdctl", "snapshot save")).current_dir(&folder)).await;
-        for _ in 0..100 {
-            next_token(&client).await;
-        }
-        let later = client.lock("later", TTL).await.expect("lock");
-
-        let member = server.prepare_restore();
-        output_of(tool("etcdutl").args(restore.split(' ')).args(member).current_dir(&folder)).await;
-        server.restart().await;
-        timeout(WAIT_TIMEOUT, later.lost()).await.expect("the backup does not have it");
-        let token = next_token(&client).await;
-        assert_eq!(token > later.token(), grows, "{restore}: {token} after {}", later.token());
-        in_backup.put("/data", "v").await.expect("it is still held");
-    }
 }
 
 #[tokio::test]

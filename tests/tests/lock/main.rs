@@ -6,6 +6,7 @@
 //! call is "warm" if its session already exists, and "cold" if it must create one.
 
 mod basics;
+mod busy_programs;
 mod cancel;
 mod close;
 mod cluster;
@@ -20,6 +21,8 @@ mod no_space;
 mod operators;
 mod restarts;
 mod restored;
+mod restored_by_etcdutl;
+mod restored_names;
 mod running_work;
 mod shared;
 mod unavailable;
