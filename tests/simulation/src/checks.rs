@@ -5,4 +5,5 @@ pub mod history;
 pub mod leftovers;
 pub mod periods;
 pub mod staleness;
+pub mod stranded;
 pub mod timeouts;

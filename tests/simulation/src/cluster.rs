@@ -18,6 +18,7 @@ use crate::store::{LeaseClock, Store};
 use crate::trace;
 use crate::users::{FIRST_INDEX, Tokens, Users};
 
+mod backup;
 mod direct_access;
 mod faults;
 mod users;
@@ -76,6 +77,7 @@ pub(crate) struct Cluster(Arc<Inner>);
 struct Inner {
     settings: Settings,
     store: Mutex<Store>,
+    store_replaced: watch::Sender<()>,
     members: Vec<Member>,
     term: watch::Sender<Term>,
     committed: watch::Sender<i64>,
@@ -136,6 +138,7 @@ impl Cluster {
         });
         let cluster = Self(Arc::new(Inner {
             store: Mutex::new(Store::new()),
+            store_replaced: watch::Sender::new(()),
             members: members.collect(),
             term: watch::Sender::new(Term { number: 2, leader: Some(0), is_stalled: false }),
             committed: watch::Sender::new(1),

@@ -16,6 +16,8 @@
 #![cfg(simulation)]
 
 mod balancer;
+#[path = "../../tests/lock/busy_programs/mod.rs"]
+mod busy_programs;
 pub mod checks;
 mod cluster;
 pub mod command;

@@ -6,6 +6,7 @@ use crate::cluster::Settings;
 use crate::world::{Options, Report, run};
 
 mod addresses;
+mod backup;
 mod calls;
 mod config;
 mod discovery;
@@ -78,6 +79,7 @@ pub const ALL: &[Scenario] = &[
         name: "restore",
         run: |options, settings| run(options, Settings { auth_token_ttl: Some(TOKEN_TTL), ..settings }, restore::run),
     },
+    Scenario { name: "backup", run: |options, settings| run(options, settings, backup::run) },
     Scenario { name: "discovery", run: |options, settings| run(options, settings, discovery::run) },
     Scenario { name: "pages", run: |options, settings| run(options, settings, pages::run) },
     Scenario { name: "status", run: |options, settings| run(options, settings, status::run) },

@@ -37,7 +37,14 @@ pub(crate) async fn serve(cluster: Cluster, member: usize, connection: Connectio
         return;
     };
     while let Some(Ok((request, sender))) = connection.accept().await {
-        tokio::spawn(respond(Member { cluster: cluster.clone(), index: member, token: None }, request, sender));
+        let member = Member { cluster: cluster.clone(), index: member, token: None };
+        tokio::spawn(async move {
+            tokio::select! {
+                biased;
+                () = member.cluster.store_replaced() => {}
+                () = respond(member.clone(), request, sender) => {}
+            }
+        });
     }
 }
 

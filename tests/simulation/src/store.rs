@@ -18,7 +18,7 @@ pub(crate) const PUT: i32 = 0;
 pub(crate) const DELETE: i32 = 1;
 
 /// The store. Its revision begins at 1, as that of an empty etcd.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(crate) struct Store {
     revision: i64,
     compacted: i64,
@@ -158,6 +158,12 @@ impl Store {
         self.leases.attach(&kv);
         self.keys.entry(kv.key.clone()).or_default().push((revision, (kind == PUT).then(|| kv.clone())));
         self.history.entry(revision).or_default().push(PbEvent { r#type: kind, kv: Some(kv), prev_kv: before });
+    }
+
+    /// Raises the revision, and forgets what was before it.
+    pub(crate) fn bump_revision(&mut self, by: i64) {
+        self.revision += by;
+        self.compact(self.revision).expect("the revision is new");
     }
 
     /// Forgets what was before `revision`.

@@ -212,7 +212,7 @@ impl Cluster {
     }
 
     /// Starts a new raft term with this leader, or without one.
-    fn start_term(&self, leader: Option<usize>) {
+    pub(super) fn start_term(&self, leader: Option<usize>) {
         match leader {
             Some(member) => trace!("member {member} is the leader"),
             None => trace!("etcd has no leader"),

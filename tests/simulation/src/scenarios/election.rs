@@ -3,11 +3,13 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use gocore_etcd_core::Client;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, sleep_until, timeout};
 
 use crate::checks::exclusion::Exclusion;
 use crate::checks::leftovers;
+use crate::checks::stranded::{SETTLING_TIME, Stranded};
 use crate::checks::timeouts::assert_returns_within;
 use crate::world::{World, report_violation};
 use crate::{faults, random, trace};
@@ -19,24 +21,37 @@ const REQUEST_TIMEOUT: Duration = Duration::from_secs(8);
 pub(super) async fn run(world: World) {
     // Checks that there is at most one leader at a time.
     let exclusion = Exclusion::new(&world);
+    let stranded = Stranded::default();
     let clients: Vec<_> = (0..random::number(2..4)).map(|number| format!("client{number}")).collect();
     let ttl = Duration::from_secs(random::number(2..11) as u64);
     let fault_duration = random::millis(5_000..60_000);
     let end = Instant::now() + fault_duration;
     let mut running = JoinSet::new();
     for name in &clients {
-        let campaigning = campaign(world.clone(), name.clone(), exclusion.clone(), ttl, end);
+        let campaigning = campaign(world.clone(), name.clone(), exclusion.clone(), stranded.clone(), ttl, end);
         running.spawn(world.process(name).run(campaigning));
     }
     let observing = observe(world.clone(), clients[0].clone(), end + Duration::from_secs(60));
     let observer = tokio::spawn(world.process(&clients[0]).run(observing));
     faults::inject(&world, &clients, fault_duration).await;
-    running.join_all().await;
+    let candidates = running.join_all().await;
+    sleep(SETTLING_TIME).await;
+    stranded.assert_none(&world);
+    for client in candidates {
+        client.close().await.expect("etcd is healthy");
+    }
     observer.await.expect("a panic ends the run");
     leftovers::assert_none_after_ttl(&world).await;
 }
 
-async fn campaign(world: World, name: String, exclusion: Exclusion, ttl: Duration, end: Instant) {
+async fn campaign(
+    world: World,
+    name: String,
+    exclusion: Exclusion,
+    stranded: Stranded,
+    ttl: Duration,
+    end: Instant,
+) -> Client {
     let client = world.client(&name).await;
     while Instant::now() < end {
         let campaign = timeout(random::millis(1000..60_000), client.campaign(KEY, &name, ttl));
@@ -64,8 +79,10 @@ async fn campaign(world: World, name: String, exclusion: Exclusion, ttl: Duratio
         }
         let resigned = assert_returns_within(REQUEST_TIMEOUT, "resign", leadership.resign()).await;
         trace!("{name} resigns: {resigned:?}");
+        stranded.keep(leadership);
     }
-    assert_returns_within(Duration::from_secs(6), "close", client.close()).await.ok();
+    stranded.keep_session(&client, ttl).await;
+    client
 }
 
 /// Checks that an observer sees the leaders in the order in which they led, and no leader at the end.

@@ -1,5 +1,6 @@
 //! Locks without faults of etcd or the network, with actions of users and operators.
 
+use std::future::ready;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -82,6 +83,9 @@ pub(super) async fn run(world: World) {
     }
     trace!("it took {:.1?}", since.elapsed());
 
+    abandon_resign(&world, alice).await;
+    close_during_grant(&world).await;
+
     sleep(4 * TTL).await;
     if !alices_own_lock.is_held() {
         report_violation(format!("a lock was lost, but nothing was wrong: {:?}", alices_own_lock.loss_reason()));
@@ -90,6 +94,44 @@ pub(super) async fn run(world: World) {
         assert_returns_within(OP_TIMEOUT, "close", client.close()).await.expect("etcd is healthy");
     }
     leftovers::assert_none(&world);
+}
+
+async fn abandon_resign(world: &World, client: &Client) {
+    trace!("a leader gives up its resign after one poll, and keeps its candidacy");
+    let candidacy = client.candidacy("chair", "me", TTL).expect("the client is open");
+    sleep(OP_TIMEOUT).await;
+    assert!(candidacy.is_leader());
+    tokio::select! {
+        biased;
+        _ = candidacy.resign() => {}
+        () = ready(()) => {}
+    }
+    sleep(OP_TIMEOUT).await;
+    if world.cluster.count("/go-core/elections/") > 0 {
+        report_violation("a candidacy has resigned, but keeps its key".to_owned());
+    }
+}
+
+async fn close_during_grant(world: &World) {
+    trace!("dave closes his client while he waits for a lease");
+    let dave = world.client("dave").await;
+    let leases = || world.cluster.read_store(|store| store.lease_ids().count());
+    let leases_before = leases();
+    let mut granting = Box::pin(dave.lease(TTL));
+    if timeout(random::millis(1..4), &mut granting).await.is_ok() {
+        return dave.close().await.expect("etcd is healthy");
+    }
+    let busy_caller = async {
+        sleep(random::millis(1..50)).await;
+        drop(granting.await);
+    };
+    let closing = async {
+        dave.close().await.expect("etcd is healthy");
+        if leases() > leases_before {
+            report_violation("a lease has outlived the close of its client".to_owned());
+        }
+    };
+    tokio::join!(closing, busy_caller);
 }
 
 async fn lock(client: &Client, key: &str) -> Lock {

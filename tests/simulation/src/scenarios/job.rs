@@ -54,7 +54,7 @@ async fn execute_run(run: Arc<Run>, is_retried: bool, worker: &Worker, periods: 
     }
     exclusion.assert_not_stale_owner(&*run);
     match random::number(0..5) {
-        0 => trace!("{name} drops its run"),
+        0 => return trace!("{name} drops its run"),
         1 => {
             let failed = assert_returns_within(2 * REQUEST_TIMEOUT, "fail", run.fail("a random failure")).await;
             trace!("{name} fails: {failed:?}");
@@ -64,4 +64,5 @@ async fn execute_run(run: Arc<Run>, is_retried: bool, worker: &Worker, periods: 
             Err(error) => trace!("{name}: {error}"),
         },
     }
+    worker.stranded.keep(run);
 }

@@ -9,6 +9,7 @@ use tokio::time::{Instant, sleep, timeout};
 
 use crate::checks::exclusion::{Exclusion, Sharing};
 use crate::checks::leftovers;
+use crate::checks::stranded::{SETTLING_TIME, Stranded};
 use crate::checks::timeouts::assert_returns_within;
 use crate::world::{World, report_violation};
 use crate::{faults, random, trace};
@@ -24,6 +25,7 @@ pub(super) struct Worker {
     pub(super) name: String,
     /// Checks that no lock has conflicting owners.
     pub(super) exclusion: Exclusion,
+    pub(super) stranded: Stranded,
     pub(super) ttl: Duration,
     end: Instant,
 }
@@ -44,7 +46,7 @@ pub(super) async fn contend<F>(world: &World, work: impl Fn(Worker) -> F + Clone
 where
     F: Future<Output = ()> + Send + 'static,
 {
-    let exclusion = Exclusion::new(world);
+    let (exclusion, stranded) = (Exclusion::new(world), Stranded::default());
     let clients: Vec<_> = (0..random::number(1..4)).map(|number| format!("client{number}")).collect();
     let ttl = Duration::from_secs(random::number(2..11) as u64);
     let fault_duration = random::millis(5_000..60_000);
@@ -52,15 +54,24 @@ where
     let mut running = JoinSet::new();
     for name in &clients {
         let end = Instant::now() + fault_duration;
-        let competing = run_client_process(world.clone(), name.clone(), exclusion.clone(), ttl, end, work.clone());
+        let competing = run_client_process(
+            world.clone(),
+            name.clone(),
+            exclusion.clone(),
+            stranded.clone(),
+            ttl,
+            end,
+            work.clone(),
+        );
         running.spawn(world.process(name).run(competing));
     }
     faults::inject(world, &clients, fault_duration).await;
-    while let Some(ended) = running.join_next().await {
-        ended.expect("a panic ends the run");
+    let open_clients = running.join_all().await;
+    sleep(SETTLING_TIME).await;
+    stranded.assert_none(world);
+    for client in open_clients.into_iter().flatten() {
+        client.close().await.expect("etcd is healthy");
     }
-    // Keys that were left behind may block a lock for one TTL, and for a second one if etcd's leader has changed.
-    sleep(Duration::from_secs(13)).await;
     let final_client = world.client("last").await;
     for key in ["a", "b"] {
         if timeout(2 * ttl + REQUEST_TIMEOUT, final_client.lock(key, ttl)).await.is_err() {
@@ -72,15 +83,18 @@ where
     leftovers::assert_none_after_ttl(world).await;
 }
 
-/// One process with a few workers, which sometimes closes its client and connects again.
+/// One process with a few workers, which sometimes closes its client and connects again. Returns the client if it is
+/// still open at the end.
 async fn run_client_process<F>(
     world: World,
     name: String,
     exclusion: Exclusion,
+    stranded: Stranded,
     ttl: Duration,
     end: Instant,
     work: impl Fn(Worker) -> F,
-) where
+) -> Option<Client>
+where
     F: Future<Output = ()> + Send + 'static,
 {
     while Instant::now() < end {
@@ -89,8 +103,9 @@ async fn run_client_process<F>(
         let until = Instant::now().checked_add(client_lifetime).unwrap_or(end).min(end);
         let mut workers = JoinSet::new();
         for number in 0..random::number(1..4) {
-            let (client, exclusion) = (client.clone(), exclusion.clone());
-            let working = work(Worker { client, name: format!("{name}/{number}"), exclusion, ttl, end: until });
+            let (client, exclusion, stranded) = (client.clone(), exclusion.clone(), stranded.clone());
+            let working =
+                work(Worker { client, name: format!("{name}/{number}"), exclusion, stranded, ttl, end: until });
             workers.spawn(world.process(&name).run(working));
         }
         if until < end {
@@ -98,11 +113,16 @@ async fn run_client_process<F>(
             trace!("{name} closes its client while it works");
         } else {
             while workers.join_next().await.is_some() {}
+            if random::happens(0.7) {
+                stranded.keep_session(&client, ttl).await;
+                return Some(client);
+            }
         }
         let closed = assert_returns_within(CLOSE_TIMEOUT, "close", client.close()).await;
         trace!("{name} has closed its client: {closed:?}");
         while workers.join_next().await.is_some() {}
     }
+    None
 }
 
 async fn work(worker: Worker) {
@@ -151,6 +171,10 @@ pub(super) async fn hold(lock: Arc<Lock>, sharing: Sharing, worker: &Worker) {
     exclusion.assert_not_stale_owner(&*lock);
     if random::happens(0.2) {
         trace!("{name} drops {}", lock.key());
+        return;
+    }
+    worker.stranded.keep(Arc::clone(&lock));
+    if !lock.is_held() && random::happens(0.5) {
         return;
     }
     let unlocked = assert_returns_within(REQUEST_TIMEOUT, "unlock", lock.unlock()).await;

@@ -28,10 +28,10 @@ impl LeaseClock {
     }
 }
 
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct Leases(BTreeMap<i64, Lease>);
 
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 struct Lease {
     ttl: i64,
     expiry: Instant,
