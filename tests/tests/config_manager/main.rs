@@ -2,6 +2,7 @@
 
 mod bridge;
 mod cache;
+mod cached_writes;
 mod custom;
 mod denial;
 mod enums;

@@ -1,8 +1,8 @@
 //! The costs of configurations, as the documentation states them, in (requests, Raft proposals).
 
-use gocore_etcd_core::Range;
 use gocore_etcd_core::config::engine::Reports;
 use gocore_etcd_core::config::{Document, HistoryOptions, Manager, Map, Value};
+use gocore_etcd_core::{Client, ClientConfig, Range};
 use gocore_etcd_tests::eventually;
 use gocore_etcd_tests::fixtures::{WAIT_TIMEOUT, without_timers};
 
@@ -150,6 +150,22 @@ async fn setting_one_value_is_a_load_and_a_transaction() {
     let (manager, mut values) = (Manager::new("app", Map::new()).source(source), 1..);
     let cost = cost_of(&server, async || drop(manager.set("leaf00000", values.next()).await.expect("set")));
     assert_eq!(cost.await, (2, 1));
+}
+
+#[tokio::test]
+async fn the_first_set_or_update_of_a_lazy_client_with_a_cache_costs_no_more() {
+    let (server, cache) = (MeteredServer::start().await, tempfile::tempdir().expect("a directory"));
+    let proxy = server.proxy();
+    let config = ClientConfig::new([proxy.endpoint()]).lazy(true).cache_dir(cache.path());
+    let client = Client::connect(config).await.expect("connect");
+    let source = client.config_source("app").expect("source");
+    source.save(&leaves(5, 0)).await.expect("save");
+    let new_manager = || Manager::new("app", Map::new()).source(source.clone());
+    new_manager().read().await.expect("read");
+    let cost = cost_of(&server, async || drop(new_manager().set("leaf00000", 1).await.expect("set")));
+    assert_eq!(cost.await, (2, 1));
+    let cost = cost_of(&server, async || drop(new_manager().update(Map::clone).await.expect("update")));
+    assert_eq!(cost.await, (2, 0));
 }
 
 #[tokio::test]
