@@ -52,8 +52,10 @@ def _deregister_leftovers(etcd: Etcd) -> None:
     clients: list[Any] = lifetime.open_clients()
     for client in clients:
         if any(port in endpoint for port in ports for endpoint in client._settings.endpoints):  # noqa: SLF001
-            while client._kept_alive:  # noqa: SLF001
-                release = partial(client._kept_alive.popitem()[0].release, USE_DEFAULT_TIMEOUT)  # noqa: SLF001
+            kept = client._kept_keys  # noqa: SLF001
+            for native in reversed(kept.all.copy()):
+                kept.drop(native)
+                release = partial(native.release, USE_DEFAULT_TIMEOUT)
                 with suppress(EtcdError):
                     run_sync(Call("registration.deregister", release, discard_result, cancellable=False))
 

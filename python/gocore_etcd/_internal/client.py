@@ -10,6 +10,7 @@ from gocore_etcd._internal.shared import dispatch, lazy_imports, lifetime, progr
 from gocore_etcd._internal.shared.arguments import check_str
 from gocore_etcd._internal.shared.block_exit import OutageWaitTime
 from gocore_etcd._internal.shared.call import Call, unchanged_result
+from gocore_etcd._internal.shared.kept_keys import KeptKeys
 from gocore_etcd._internal.shared.log import SingleWarning
 from gocore_etcd._internal.shared.running_work import RunningWork, Work
 from gocore_etcd._time import DEFAULT, USE_DEFAULT_TIMEOUT, wait_timeout_ns
@@ -66,9 +67,7 @@ class ClientBase:
             password_file=config.optional_path("password_file", password_file),
             metric_labels=config.check_labels(metric_labels),
         )
-        self._kept_alive: dict[object, None] = {}
-        """Objects that the client keeps alive until it is closed. A dict serves as a set: adding to it needs no
-        function call, and Python may run a signal handler after any call."""
+        self._kept_keys = KeptKeys()
         self._time_waited_in_outage = OutageWaitTime()
         """How long the exits of ``with`` blocks have recently waited for an unavailable etcd."""
         self._parts: Parts = {}
@@ -98,7 +97,9 @@ class ClientBase:
 
         Sends no request. The result is a dict that can be returned as JSON, for instance by a health endpoint.
         """
-        return self._native_client("client.status").status()
+        native = self._native_client("client.status")
+        self._kept_keys.drop_replaced()
+        return native.status()
 
     def metrics(self) -> str:
         """Return the metrics of the client in the text format of Prometheus. Sends no request.
@@ -106,7 +107,9 @@ class ClientBase:
         The content type is ``text/plain; version=0.0.4``. For ``prometheus_client``, there is
         :class:`gocore_etcd.prometheus.Collector`.
         """
-        return self._native_client("client.metrics").metrics()
+        native = self._native_client("client.metrics")
+        self._kept_keys.drop_replaced()
+        return native.metrics()
 
     def set_password(self, password: str) -> None:
         """Replace the user's password, or the file with it. Sends no request.
@@ -192,7 +195,7 @@ class ClientBase:
     def _mark_closed(self, _answer: None = None) -> None:
         # `_closed` is set only here, so that program exit waits for a close that was interrupted.
         self._closed = True
-        self._kept_alive.clear()
+        self._kept_keys = KeptKeys()
         lifetime.remove_client(self)
 
     def _note_crash(self) -> None:

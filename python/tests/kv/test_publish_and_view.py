@@ -1,5 +1,6 @@
 """Keys in a layout of the user's own: publishing, viewing, creating and awaiting them."""
 
+import gc
 import queue
 from concurrent.futures import ThreadPoolExecutor
 
@@ -43,6 +44,24 @@ def test_a_published_key_comes_back_until_it_is_unpublished(client, other_client
     with pytest.raises(ConflictError), older:
         pytest.fail("the other client has taken over the key")
     assert other_client.kv.get(key).value == b"newer", "the client keeps a publication alive"
+
+
+@each_api
+def test_the_client_keeps_only_the_newest_publication_of_a_key(client, other_client, until):
+    key = client.key("status")
+
+    def states():
+        gc.collect()
+        return [instance["state"] for instance in client.status()["instances"]]
+
+    for value in "abc":
+        client.kv.publish(key, value)
+    until(lambda: states() == ["registered"])
+    assert other_client.kv.get(key).value == b"c"
+    other_client.kv.publish(key, "of another program")
+    until(lambda: states() == ["conflict"])
+    client.kv.publish(key, "d").unpublish()
+    until(lambda: "conflict" not in states())
 
 
 @each_api

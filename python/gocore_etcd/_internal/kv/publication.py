@@ -78,7 +78,7 @@ class PublishedBase(ReleasableBase):
 
         def start() -> Operation:
             operation = call.start()
-            self._client._kept_alive.pop(self._native, None)  # noqa: SLF001
+            self._client._kept_keys.drop(self._native)  # noqa: SLF001
             return operation
 
         return Call(call.op, start, call.finish, cancellable=call.cancellable)
@@ -86,10 +86,12 @@ class PublishedBase(ReleasableBase):
 
 def retain_in_client(published: P) -> P:
     """Make the client keep the key in etcd, even if this object is no longer referenced."""
-    kept, native = published._client._kept_alive, published._native  # noqa: SLF001
+    kept, native = published._client._kept_keys, published._native  # noqa: SLF001
+    key = native.key
+    kept.mark_replaced(key)
     # Signal handlers run only after function calls, and no call follows. So either the caller gets the object, or a
     # handler raises before this assignment and the key is removed from etcd.
-    kept[native] = None
+    kept.all[native], kept.newest[key] = None, native
     return published
 
 
