@@ -1,6 +1,7 @@
 //! Consumers that need every change, and watches that start from now.
 
 use gocore_etcd_core::{Error, ServiceEventKind, WatchOptions};
+use gocore_etcd_tests::repeat_if_stalled;
 
 use super::*;
 
@@ -93,18 +94,23 @@ async fn a_lossless_watch_starts_before_its_first_update_is_taken() {
 /// Without fragments, the buffer would get all 10,000 changes at once. Fragments end within a revision.
 #[tokio::test]
 async fn a_watch_that_catches_up_holds_only_a_part_of_a_large_response() {
-    let server = Server::plain().await;
-    let client = client_of(&server).await;
-    let mut watch = lossless(&client).await;
-    wait_for_watchers(&server, 1).await;
-    let paused = write(&client, 41, 1000).await;
-    wait_for_watchers(&server, 0).await;
-    let last = write(&client, 100, 1000).await;
-    assert_eq!(count(&mut watch, paused + 1).await.0, 4200);
-    wait_for_watchers(&server, 0).await;
-    client.cluster().compact(last).await.expect("compact");
-    let (buffered, error) = count(&mut watch, last).await;
-    assert!(error.is_some() && (3000..7000).contains(&buffered) && buffered % 100 == 0, "{buffered}, {error:?}");
+    repeat_if_stalled(async |stalls| {
+        let server = Server::plain().await;
+        // A silent stream is replaced, and the new one does not ask for fragments.
+        stalls.watch(&server);
+        let client = client_of(&server).await;
+        let mut watch = lossless(&client).await;
+        wait_for_watchers(&server, 1).await;
+        let paused = write(&client, 41, 1000).await;
+        wait_for_watchers(&server, 0).await;
+        let last = write(&client, 100, 1000).await;
+        assert_eq!(count(&mut watch, paused + 1).await.0, 4200);
+        wait_for_watchers(&server, 0).await;
+        client.cluster().compact(last).await.expect("compact");
+        let (buffered, error) = count(&mut watch, last).await;
+        assert!(error.is_some() && (3000..7000).contains(&buffered) && buffered % 100 == 0, "{buffered}, {error:?}");
+    })
+    .await;
 }
 
 #[tokio::test]
