@@ -18,6 +18,8 @@ class Publication(PublicationBase, Releasable):
 
     It has the states of a :class:`Registration`. As a context manager it is unpublished at the end. The ``timeout`` of
     its methods is in seconds: at most the client's ``request_timeout``, which is the default.
+
+    If a signal handler raises just as the block begins or ends, the key can stay; :meth:`unpublish` then removes it.
     """
 
     def update(self, value: Value, *, timeout: Timeout = DEFAULT) -> None:

@@ -9,6 +9,9 @@ with``. Cancelling a task that waits raises ``asyncio.CancelledError`` in it and
 is not bound to an event loop: many loops may use it, one after another or in several threads. A loop must be able to
 watch a file descriptor (``add_reader``), like uvloop and asyncio's own loops on Unix. Values and errors are those of
 :mod:`gocore_etcd`.
+
+A cancelled release, such as ``unlock`` or ``deregister``, continues in the background only once its coroutine has
+started. A task that is cancelled before its first step releases nothing.
 """
 
 from . import config as config
