@@ -7,6 +7,7 @@ use std::time::{Duration, SystemTime};
 use gocore_etcd_tests::{Pki, Server, ServerOptions};
 use serde_json::json;
 
+use crate::register::until_registered;
 use crate::shell::Shell;
 
 const EX_UNAVAILABLE: i32 = 69;
@@ -83,4 +84,19 @@ async fn a_lock_and_an_instance_that_are_lost_to_an_expired_certificate_say_so()
     // etcd may still have been starting when the lock was lost.
     assert!(message.contains("client certificate (tls.cert)") || message.contains("Connection refused"), "{message}");
     assert_eq!(lock.exited().await.code(), Some(EX_PROTOCOL));
+}
+
+/// A resumed TLS session would never show the certificate again.
+#[tokio::test]
+async fn an_https_check_fails_once_the_certificate_of_the_service_has_expired() {
+    let (shell, pki) = (Shell::open().await, Pki::new());
+    let service = Server::start(ServerOptions::new().tls(&pki)).await;
+    let (url, ca) = (format!("{}/version", service.endpoint()), pki.ca.cert_file.to_str().expect("text"));
+    let check = ["--check", &url, "--check-cacert", ca, "--check-interval", "50ms", "--check-timeout", "1m"];
+    let _job =
+        shell.start(&[&["register", "api", "one", "10.0.0.1:80"], &check[..], &["--", "sleep", "1000"]].concat());
+    until_registered(&shell, 1).await;
+    // etcd, which stands for the service, reads its files at each handshake.
+    pki.renew("server", hours(-48, -1));
+    until_registered(&shell, 0).await;
 }

@@ -5,8 +5,24 @@ use std::process::Command;
 
 use gocore_etcd_release::paths;
 use gocore_etcd_tests::cargo::{cargo, remove_package_env};
+use gocore_etcd_tests::needs::Need;
 use gocore_etcd_tests::{Pki, Server, ServerOptions, documents};
 use tempfile::TempDir;
+
+use crate::certificates::assert_verdicts;
+
+/// A program that connects with `ca.pem`, and prints the error.
+const PRINTS_ERROR: &str = r#"
+use gocore_etcd_core::{Client, ClientConfig, TlsConfig};
+
+#[tokio::main]
+async fn main() {
+    let config = ClientConfig::new(std::env::var("ETCDCTL_ENDPOINTS")).tls(TlsConfig::new().ca("ca.pem"));
+    if let Err(error) = Client::connect(config).await {
+        print!("{error:?}");
+    }
+}
+"#;
 
 struct Project(TempDir);
 
@@ -27,7 +43,9 @@ impl Project {
 
     /// Builds and runs the program, which must cause no warning. Returns its output.
     async fn run(&self, program: &str, endpoint: &str) -> String {
-        self.write("src/main.rs", program);
+        if fs::read_to_string(self.0.path().join("src/main.rs")).ok().as_deref() != Some(program) {
+            self.write("src/main.rs", program);
+        }
         let mut run = Command::new("cargo");
         remove_package_env(&mut run).current_dir(&self.0).args(["run", "--quiet"]).env("ETCDCTL_ENDPOINTS", endpoint);
         // The machine may have no protoc; the script tools/protoc provides one.
@@ -79,6 +97,14 @@ async fn with_aws_lc_rs_alone_the_client_has_tls_and_rustls_has_one_provider() {
             project.write("ca.pem", fs::read(ca).expect("read"));
             assert_eq!(project.run(&program, &server.endpoint()).await, "connected: true\n");
         }
+    }
+
+    if !Need::Command(&["openssl", "version"]).omits_part() {
+        assert_verdicts(async |endpoint, ca| {
+            project.write("ca.pem", ca);
+            Some(project.run(PRINTS_ERROR, endpoint).await).filter(|error| !error.is_empty())
+        })
+        .await;
     }
 }
 

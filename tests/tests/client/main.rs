@@ -4,6 +4,7 @@
 mod alerts;
 mod auth;
 mod balancers;
+mod certificates;
 mod close;
 mod cluster_ids;
 mod connect;

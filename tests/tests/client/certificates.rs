@@ -1,0 +1,161 @@
+//! Which certificates of a server are accepted with which content of `ca`. SECURITY.md lists what is not checked.
+
+use std::fs;
+use std::process::Command;
+
+use gocore_etcd_core::{Client, ClientConfig, TlsConfig};
+use gocore_etcd_tests::{Pki, Server, ServerOptions, needs};
+use rcgen::{
+    BasicConstraints, CertificateParams, CertifiedIssuer, DnType, ExtendedKeyUsagePurpose, IsCa, KeyPair,
+    KeyUsagePurpose,
+};
+
+type Certificate = CertifiedIssuer<'static, KeyPair>;
+/// Ok, or a part of the error.
+type Verdict = Result<(), &'static str>;
+
+const CA: IsCa = IsCa::Ca(BasicConstraints::Unconstrained);
+const LAST_CA: IsCa = IsCa::Ca(BasicConstraints::Constrained(0));
+const CA_FALSE: IsCa = IsCa::ExplicitNoCa;
+const UNMARKED: IsCa = IsCa::NoCa;
+const ACCEPTED: Verdict = Ok(());
+
+/// What the server presents, its key, and what the client trusts, as PEM.
+struct Setup {
+    chain: String,
+    key: String,
+    ca: String,
+}
+
+fn setup(chain: &[&Certificate], ca: &[&Certificate]) -> Setup {
+    let pem = |all: &[&Certificate]| all.iter().map(|it| it.pem()).collect();
+    Setup { chain: pem(chain), key: chain[0].key().serialize_pem(), ca: pem(ca) }
+}
+
+fn make(is_ca: IsCa, issuer: Option<&Certificate>, change: fn(&mut CertificateParams)) -> Certificate {
+    let mut params = CertificateParams::new(["127.0.0.1".to_owned()]).expect("a name");
+    params.distinguished_name.push(DnType::CommonName, fastrand::u64(..).to_string());
+    params.is_ca = is_ca;
+    change(&mut params);
+    let key = KeyPair::generate().expect("a key");
+    match issuer {
+        Some(issuer) => Certificate::signed_by(params, key, issuer).expect("a certificate"),
+        None => Certificate::self_signed(params, key).expect("a certificate"),
+    }
+}
+
+fn valid(_: &mut CertificateParams) {}
+
+fn expired(params: &mut CertificateParams) {
+    params.not_after = rcgen::date_time_ymd(2001, 1, 1);
+}
+
+fn misnamed(params: &mut CertificateParams) {
+    params.subject_alt_names = vec![rcgen::SanType::DnsName("other.example".try_into().expect("a name"))];
+}
+
+fn for_clients(params: &mut CertificateParams) {
+    without_cert_sign(params);
+    params.extended_key_usages = vec![ExtendedKeyUsagePurpose::ClientAuth];
+}
+
+fn without_cert_sign(params: &mut CertificateParams) {
+    params.key_usages = vec![KeyUsagePurpose::DigitalSignature];
+}
+
+/// A root without extensions, which has version 1 before OpenSSL 3.2, and a server below it.
+fn by_openssl(root_key: &str, hash: &str) -> Setup {
+    let folder = tempfile::tempdir().expect("a folder");
+    fs::write(folder.path().join("names"), "subjectAltName=IP:127.0.0.1").expect("written");
+    for arguments in [
+        &format!("req -new -newkey {root_key} -nodes -subj /CN=root -keyout root-key -out request"),
+        "x509 -req -in request -signkey root-key -out ca",
+        "req -new -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=etcd -keyout key -out request",
+        &format!("x509 -req -in request -CA ca -CAkey root-key -set_serial 1 -{hash} -extfile names -out chain"),
+    ] {
+        let output = Command::new("openssl").args(arguments.split(' ')).current_dir(&folder).output().expect("openssl");
+        assert!(output.status.success(), "{output:?}");
+    }
+    let [chain, key, ca] =
+        ["chain", "key", "ca"].map(|name| fs::read_to_string(folder.path().join(name)).expect("read"));
+    Setup { chain, key, ca }
+}
+
+fn table() -> Vec<(&'static str, Setup, Verdict)> {
+    const P521: &str = "ec -pkeyopt ec_paramgen_curve:P-521";
+    let (root, pin) = (make(CA, None, valid), make(CA_FALSE, None, valid));
+    let server_of = |issuer: &Certificate| make(CA_FALSE, Some(issuer), valid);
+    let pinned = |is_ca, change| {
+        let own = make(is_ca, None, change);
+        setup(&[&own], &[&own])
+    };
+    let signed = |change| setup(&[&make(CA_FALSE, Some(&root), change)], &[&root]);
+    let below = |trusted: &Certificate| setup(&[&server_of(trusted)], &[trusted]);
+    let through = |is_ca, trusted: &Certificate, change| {
+        let intermediate = make(is_ca, Some(trusted), change);
+        setup(&[&server_of(&intermediate), &intermediate], &[trusted])
+    };
+    let member = server_of(&root);
+    vec![
+        ("signed by the root", signed(valid), ACCEPTED),
+        ("expired", signed(expired), Err("expired")),
+        ("for another name", signed(misnamed), Err("other names")),
+        ("for clients only", signed(for_clients), Err("extended key usage")),
+        ("of another root", setup(&[&member], &[&make(CA, None, valid)]), Err("comes from none of")),
+        ("with an intermediate", through(CA, &root, valid), ACCEPTED),
+        ("with an expired intermediate", through(CA, &root, expired), Err("expired")),
+        ("with an intermediate that says CA:FALSE", through(CA_FALSE, &root, valid), Err("CA:FALSE")),
+        ("only its intermediate is trusted", below(&make(LAST_CA, Some(&root), valid)), ACCEPTED),
+        ("pinned, CA:FALSE", pinned(CA_FALSE, valid), ACCEPTED),
+        ("pinned, CA:TRUE", pinned(CA, valid), ACCEPTED),
+        ("pinned, without constraints", pinned(UNMARKED, valid), ACCEPTED),
+        ("pinned and expired", pinned(CA_FALSE, expired), Err("expired")),
+        ("pinned, for another name", pinned(CA_FALSE, misnamed), Err("other names")),
+        ("pinned beside another", setup(&[&pin], &[&make(CA_FALSE, None, valid), &pin]), ACCEPTED),
+        ("pinned beside its root", setup(&[&member], &[&member, &root]), ACCEPTED),
+        ("its root is beside a pinned one", setup(&[&member], &[&pin, &root]), ACCEPTED),
+        ("signed by a pinned one", below(&pin), Err("CA:FALSE")),
+        ("its intermediate is signed by a pinned one", through(CA, &pin, valid), Err("CA:FALSE")),
+        ("signed by a pinned member", setup(&[&server_of(&member)], &[&member, &root]), Err("CA:FALSE")),
+        ("a root without constraints", below(&make(UNMARKED, None, valid)), ACCEPTED),
+        ("a root with RSA, without extensions", by_openssl("rsa:2048", "sha256"), ACCEPTED),
+        ("a root on P-521, SHA-256", by_openssl(P521, "sha256"), ACCEPTED),
+        ("a root on P-521, SHA-384", by_openssl(P521, "sha384"), ACCEPTED),
+        ("a root on P-521, SHA-512", by_openssl(P521, "sha512"), ACCEPTED),
+        (
+            "a root on P-521 with another key",
+            Setup { ca: by_openssl(P521, "sha256").ca, ..by_openssl(P521, "sha256") },
+            Err("BadSignature"),
+        ),
+        ("not checked: the dates of a root", below(&make(CA, None, expired)), ACCEPTED),
+        ("not checked: the usages of a root", below(&make(CA, None, for_clients)), ACCEPTED),
+        ("not checked: the path length of a root", through(CA, &make(LAST_CA, None, valid), valid), ACCEPTED),
+        ("not checked: the usages of a pinned CA:TRUE", pinned(CA, for_clients), ACCEPTED),
+        ("not checked: keyCertSign of an intermediate", through(CA, &root, without_cert_sign), ACCEPTED),
+    ]
+}
+
+/// Starts etcd with each certificate. `connect` gets its endpoint and the content of `ca`, and returns the error, if any.
+pub(crate) async fn assert_verdicts(connect: impl AsyncFn(&str, &str) -> Option<String>) {
+    let (pki, mut deviations) = (Pki::new(), Vec::new());
+    for (name, Setup { chain, key, ca }, verdict) in table() {
+        fs::write(&pki.server.cert_file, chain).and(fs::write(&pki.server.key_file, key)).expect("written");
+        let server = Server::start(ServerOptions::new().tls(&pki)).await;
+        match (verdict, connect(&server.endpoint(), &ca).await) {
+            (Ok(()), None) => {}
+            (Err(why), Some(error)) if error.contains(why) => {}
+            (_, error) => deviations.push(format!("{name}: expected {verdict:?}, and the error is {error:?}")),
+        }
+    }
+    assert!(deviations.is_empty(), "{}", deviations.join("\n"));
+}
+
+#[tokio::test]
+async fn each_kind_of_certificate_is_accepted_or_refused_with_ring() {
+    needs!(Command(&["openssl", "version"]));
+    assert_verdicts(async |endpoint, ca| {
+        let connected = Client::connect(ClientConfig::new([endpoint]).tls(TlsConfig::new().ca(ca))).await;
+        connected.err().map(|error| format!("{error:?}"))
+    })
+    .await;
+}
