@@ -18,8 +18,10 @@ mod versions;
 mod wait;
 
 use std::fs;
-use std::os::unix::fs::{PermissionsExt, symlink};
+use std::os::unix::fs::{PermissionsExt, lchown, symlink};
 use std::path::Path;
+
+use gocore_etcd_tests::skip_or_fail_in_ci;
 
 use crate::shell::{CommandOutput, Shell};
 
@@ -424,4 +426,26 @@ async fn an_imported_list_with_an_empty_field_does_not_differ_from_its_file() {
     assert_success(&shell.run(&["config", "import", "app", &file]).await);
     assert_success(&shell.run(&["config", "diff", "app", &file]).await);
     assert_eq!(shell.run(&["config", "get", "app", "sites.0.zip"]).await.out, "01234\n");
+}
+
+#[tokio::test]
+async fn an_export_refuses_the_link_of_another_user_in_a_shared_folder() {
+    let (shell, folder) = (Shell::open().await, tempfile::tempdir().unwrap());
+    fs::set_permissions(&folder, fs::Permissions::from_mode(0o1777)).unwrap();
+    let own = folder.path().join("own");
+    fs::write(&own, "port: 1 # mine").unwrap();
+    shell.config(&["import", "app", own.to_str().unwrap()], 0).await;
+    for (name, target) in [("file", own.as_path()), ("device", Path::new("/dev/null"))] {
+        let link = folder.path().join(name);
+        symlink(target, &link).unwrap();
+        if lchown(&link, Some(4242), None).is_err() {
+            return skip_or_fail_in_ci(
+                "an export to another user's link",
+                "needs root, for the files of a second user",
+            );
+        }
+        let refused = shell.config(&["export", "app", link.to_str().unwrap()], 70).await;
+        assert!(refused.err.contains("another user's symbolic link"), "{refused:?}");
+    }
+    assert_eq!(fs::read_to_string(own).unwrap(), "port: 1 # mine");
 }
