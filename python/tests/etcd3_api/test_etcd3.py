@@ -378,3 +378,15 @@ def test_grpc_options_that_need_no_counterpart_are_accepted(endpoint):
 def test_a_malformed_response_is_an_error(encoded):
     with pytest.raises(exceptions.InternalServerError, match="malformed"):
         _protobuf.Message(encoded)
+
+
+@pytest.mark.parametrize(("file", "warnings"), [("client.pem", 1), ("", 0), (None, 0)])
+def test_a_certificate_without_ca_cert_is_one_warning_in_a_process(script, file, warnings):
+    program = f"""
+        from gocore_etcd import etcd3
+        for _ in range(2):
+            with etcd3.client(*ENDPOINT.split(":"), cert_cert={file!r}, cert_key={file!r}) as client:
+                client.put("/a", "1")
+        """
+    code, _, err = script.run(program, "-W", "error")
+    assert (code, err.count("without ca_cert: the connection to etcd is not encrypted")) == (0, warnings)
