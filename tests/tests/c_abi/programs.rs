@@ -167,6 +167,7 @@ pub(crate) fn memory_checked_programs() -> Vec<&'static str> {
             "settings.cpp",
             "owner_async.cpp",
             "received.cpp",
+            "failed_registration.cpp",
             "no_exceptions.cpp",
         ]);
     }
@@ -181,6 +182,24 @@ async fn run_cplusplus_program(program: &str) {
 #[tokio::test]
 async fn cplusplus_classes_own_and_move_their_handles_wait_and_throw() {
     run_cplusplus_program("raii.cpp").await;
+}
+
+#[tokio::test]
+async fn a_failed_registration_of_cplusplus_waits_for_its_health_check_but_not_for_ever() {
+    run_cplusplus_program("failed_registration.cpp").await;
+}
+
+#[tokio::test]
+async fn calls_work_at_exit_and_on_a_thread_that_is_ending() {
+    needs!(Cplusplus);
+    let (server, program) = (Server::plain().await, compile("ending_thread.cpp"));
+    for place in ["atexit", "static", "local", "key"] {
+        for callbacks in ["dispatch", "threads"] {
+            let output = run(program.clone(), vec![server.endpoint(), place.into(), callbacks.into()]).await;
+            let has_panicked = String::from_utf8_lossy(&output.stderr).contains("panic");
+            assert!(output.stdout == b"ended\n" && !has_panicked, "{place}, {callbacks}: {output:?}");
+        }
+    }
 }
 
 #[tokio::test]

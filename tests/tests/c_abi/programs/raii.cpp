@@ -148,8 +148,19 @@ static void test_cancel(etcd::Client &client)
     canceller.join();
 }
 
+static void a_moved_from_error_keeps_its_message()
+{
+    const std::string message = "a message of the program's own, on the heap";
+    etcd::Error error(GOCORE_ETCD_STATUS_UNAVAILABLE, message);
+    CHECK(etcd::Error(std::move(error)).what() == message);
+    CHECK(error.what() == message);
+    etcd::Error() = std::move(error);
+    CHECK(error.what() == message);
+}
+
 int main(int, char **argv)
 {
+    a_moved_from_error_keeps_its_message();
     etcd::Config without_endpoints;
     CHECK(thrown_by([&] { return etcd::Client::connect(without_endpoints); }) == GOCORE_ETCD_STATUS_INVALID_ARGUMENT);
     auto client = etcd::Client::connect(config_of(argv));
