@@ -97,9 +97,7 @@ class ClientBase:
 
         Sends no request. The result is a dict that can be returned as JSON, for instance by a health endpoint.
         """
-        native = self._native_client("client.status")
-        self._kept_keys.drop_replaced()
-        return native.status()
+        return self._native_client("client.status").status()
 
     def metrics(self) -> str:
         """Return the metrics of the client in the text format of Prometheus. Sends no request.
@@ -107,9 +105,7 @@ class ClientBase:
         The content type is ``text/plain; version=0.0.4``. For ``prometheus_client``, there is
         :class:`gocore_etcd.prometheus.Collector`.
         """
-        native = self._native_client("client.metrics")
-        self._kept_keys.drop_replaced()
-        return native.metrics()
+        return self._native_client("client.metrics").metrics()
 
     def set_password(self, password: str) -> None:
         """Replace the user's password, or the file with it. Sends no request.

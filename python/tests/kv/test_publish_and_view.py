@@ -1,6 +1,5 @@
 """Keys in a layout of the user's own: publishing, viewing, creating and awaiting them."""
 
-import gc
 import queue
 from concurrent.futures import ThreadPoolExecutor
 
@@ -47,21 +46,20 @@ def test_a_published_key_comes_back_until_it_is_unpublished(client, other_client
 
 
 @each_api
-def test_the_client_keeps_only_the_newest_publication_of_a_key(client, other_client, until):
+def test_the_client_keeps_and_lists_only_the_newest_publication_of_a_key(client, other_client, until):
     key = client.key("status")
 
     def states():
-        gc.collect()
         return [instance["state"] for instance in client.status()["instances"]]
 
-    for value in "abc":
-        client.kv.publish(key, value)
-    until(lambda: states() == ["registered"])
-    assert other_client.kv.get(key).value == b"c"
+    first = client.kv.publish(key, "a")
+    client.kv.publish(key, "b")
+    until(lambda: first.state is RegistrationState.CONFLICT)
+    assert states() == ["registered"]
     other_client.kv.publish(key, "of another program")
     until(lambda: states() == ["conflict"])
-    client.kv.publish(key, "d").unpublish()
-    until(lambda: "conflict" not in states())
+    client.kv.publish(key, "c")
+    assert (states(), len(client._kept_keys.all)) == (["registered"], 1)
 
 
 @each_api

@@ -51,6 +51,11 @@ pub(crate) trait StatusSource: Send + Sync {
     fn missing(&self) -> Option<Missing> {
         None
     }
+
+    /// Whether the program has a newer entry for the same key, which the status lists instead.
+    fn is_replaced(&self) -> bool {
+        false
+    }
 }
 
 #[derive(Debug, Default)]
@@ -94,7 +99,7 @@ impl StatusEntries {
             since,
             age_seconds: holding.age().map(|age| age.as_secs_f64()),
         };
-        self.of_kind(kind).into_iter().map(describe).collect()
+        self.of_kind(kind).into_iter().filter(|entry| !entry.holding.is_replaced()).map(describe).collect()
     }
 }
 

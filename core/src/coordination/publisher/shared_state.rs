@@ -49,6 +49,10 @@ impl StatusSource for PublisherState {
     fn missing(&self) -> Option<Missing> {
         self.status().is_missing().then(|| self.key_kind.instance_or_key(Missing::Instance, Missing::Key))
     }
+
+    fn is_replaced(&self) -> bool {
+        self.status().is_replaced_by_owner
+    }
 }
 
 impl PublisherState {

@@ -21,13 +21,9 @@ class KeptKeys:
         self._replaced: dict[Publication | Registration, None] = {}
 
     def mark_replaced(self, key: str | bytes) -> None:
-        """Note that the key gets a newer owner. The present one learns that from etcd, a moment later."""
+        """Note that the key gets a newer owner, and forget the replaced ones that have lost their keys by now."""
         if (earlier := self.newest.get(key)) is not None:
             self._replaced[earlier] = None
-        self.drop_replaced()
-
-    def drop_replaced(self) -> None:
-        """Forget the replaced ones that have lost their key."""
         for native in self._replaced.copy():
             if native.state == "conflict":
                 self.drop(native)
