@@ -264,24 +264,28 @@ async fn every_call_names_a_denial_and_its_key() {
     let groups = all_calls().flat_map(|Group { api, calls }| {
         <[_; 2]>::from(calls.into_iter().partition(keeps_trying)).map(|calls| Group { api, calls })
     });
-    assert_no_deviations(groups, async |group| {
-        let timeout = if group.calls.iter().all(keeps_trying) { 5 * SHORT_TIMEOUT } else { LONG_TIMEOUT };
-        let auth = Auth::simple(Duration::from_secs(600));
-        let server = Server::start(ServerOptions::new().auth(auth.clone())).await;
-        let mut calls = Calls::prepare(group, &[server.endpoint()], Some(&auth), timeout, "").await;
-        server.client().await.user_revoke_role(auth.user.as_str(), auth.user.as_str()).await.expect("revoked");
-        calls.start().await;
-        let is_right = |it: &Outcome| match it.permission {
-            Permission::Needed => it.is_denied() && it.message.contains("key=/go-core/"),
-            Permission::AwaitedUntilTimeout => {
-                it.is_outage() && it.message.contains("permission denied") && it.message.contains("key=/go-core/")
-            }
-            Permission::NotNeeded => it.is_ok(),
-            Permission::ByVersion => it.is_ok() || it.is_denied(),
-        };
-        calls.deviations(is_right).await
-    })
-    .await;
+    for group in groups {
+        repeat_if_stalled(async |stalls| {
+            let timeout = if group.calls.iter().all(keeps_trying) { 5 * SHORT_TIMEOUT } else { LONG_TIMEOUT };
+            let auth = Auth::simple(Duration::from_secs(600));
+            let server = Server::start(ServerOptions::new().auth(auth.clone())).await;
+            let mut calls = Calls::prepare(group.clone(), &[server.endpoint()], Some(&auth), timeout, "").await;
+            server.client().await.user_revoke_role(auth.user.as_str(), auth.user.as_str()).await.expect("revoked");
+            // A write whose denial takes 1.5 s counts as unanswered, and so as maybe applied.
+            stalls.watch(&server);
+            calls.start().await;
+            let is_right = |it: &Outcome| match it.permission {
+                Permission::Needed => it.is_denied() && it.message.contains("key=/go-core/"),
+                Permission::AwaitedUntilTimeout => {
+                    it.is_outage() && it.message.contains("permission denied") && it.message.contains("key=/go-core/")
+                }
+                Permission::NotNeeded => it.is_ok(),
+                Permission::ByVersion => it.is_ok() || it.is_denied(),
+            };
+            assert_eq!(calls.deviations(is_right).await, [""; 0]);
+        })
+        .await;
+    }
 }
 
 #[tokio::test]
