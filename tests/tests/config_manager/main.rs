@@ -16,6 +16,7 @@ mod late_refusal;
 mod lists;
 mod manager;
 mod names;
+mod origins;
 mod overlays;
 mod passed_over;
 mod process;

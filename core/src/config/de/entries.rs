@@ -60,7 +60,7 @@ impl<'de> MapAccess<'de> for Entries<'de> {
             }
             _ => seed.deserialize(node),
         });
-        let value = value.map_err(|error| error.prepend_key(&key))?;
+        let value = value.map_err(|error| error.prepend_map_key(&key))?;
         Ok(Some((read_key(&key, key_seed)?, value)))
     }
 
@@ -73,7 +73,7 @@ impl<'de> MapAccess<'de> for Entries<'de> {
         match self.value.take() {
             Some((key, value)) => {
                 let value = Node::from(value).recorded_by(self.recorder.below(&key, &key));
-                value.read(|value| seed.deserialize(value)).map_err(|error| error.prepend_key(&key))
+                value.read(|value| seed.deserialize(value)).map_err(|error| error.prepend_map_key(&key))
             }
             None => Err(Mismatch::custom("a value was asked for before its key")),
         }
@@ -85,7 +85,7 @@ fn read_key<'de, K: DeserializeSeed<'de>>(key: &Cow<'de, str>, seed: K) -> Resul
         Cow::Borrowed(text) => seed.deserialize(Node::from(*text)),
         joined => seed.deserialize(CowStrDeserializer::new(joined.clone())),
     }
-    .map_err(|error| error.prepend_key(key))
+    .map_err(|error| error.prepend_map_key(key))
 }
 
 /// A nested map that is either a value itself, or contains the rest of its key and several values.

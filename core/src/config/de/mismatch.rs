@@ -4,6 +4,7 @@ use std::fmt;
 
 use serde::de::{Expected, Unexpected};
 
+use crate::base::secrets::is_secret_name;
 use crate::config::path::{Path, Step};
 use crate::config::value::{Map, Value};
 
@@ -19,6 +20,8 @@ const MAX_MESSAGE: usize = 1000;
 #[derive(Clone, PartialEq)]
 pub(crate) struct Mismatch {
     path: Path,
+    /// For each step of `path`, whether it is a key of a map, and so data, not a name that the type declares.
+    is_data: Vec<bool>,
     what: String,
     cause: Cause,
     /// What the type has expected instead of a value of another type. It is not masked, and never shown.
@@ -43,7 +46,14 @@ pub(crate) enum Cause {
 impl Mismatch {
     /// A mismatch with a text that has no value in it.
     pub(super) fn new(cause: Cause, what: impl fmt::Display) -> Self {
-        Self { path: Path::default(), what: what.to_string(), cause, expected: String::new(), needs_masking: false }
+        Self {
+            path: Path::default(),
+            is_data: Vec::new(),
+            what: what.to_string(),
+            cause,
+            expected: String::new(),
+            needs_masking: false,
+        }
     }
 
     fn quoting(cause: Cause, what: impl fmt::Display) -> Self {
@@ -66,18 +76,36 @@ impl Mismatch {
     /// Continues the path to `keys`, which start with it.
     pub(crate) fn located_at(mut self, keys: &[String]) -> Self {
         self.path.0.extend(Path::of(keys.iter().skip(self.path.0.len())).0);
+        self.is_data.resize(self.path.0.len(), true);
         self
     }
 
     /// Prepends `key` to the path of the mismatched value.
-    pub(super) fn prepend_key(mut self, key: &str) -> Self {
-        self.path.0.insert(0, Step { name: key.to_owned(), is_index: false });
+    pub(super) fn prepend_key(self, key: &str) -> Self {
+        self.prepend(Step { name: key.to_owned(), is_index: false }, /* is_data */ false)
+    }
+
+    /// As [`Mismatch::prepend_key`], for an entry of a map.
+    pub(super) fn prepend_map_key(self, key: &str) -> Self {
+        self.prepend(Step { name: key.to_owned(), is_index: false }, /* is_data */ true)
+    }
+
+    pub(super) fn prepend_index(self, index: usize) -> Self {
+        self.prepend(Step { name: index.to_string(), is_index: true }, /* is_data */ false)
+    }
+
+    fn prepend(mut self, step: Step, is_data: bool) -> Self {
+        self.path.0.insert(0, step);
+        self.is_data.insert(0, is_data);
         self
     }
 
-    pub(super) fn prepend_index(mut self, index: usize) -> Self {
-        self.path.0.insert(0, Step { name: index.to_string(), is_index: true });
-        self
+    /// Below the name of a secret, the path ends before the first key of a map, which may be a secret too.
+    fn shown_path(&self) -> Path {
+        let steps = &self.path.0;
+        let secret = steps.iter().position(|step| is_secret_name(&step.name)).unwrap_or(steps.len());
+        let end = (secret + 1..steps.len()).find(|at| self.is_data[*at]).unwrap_or(steps.len());
+        Path(steps[..end].to_vec())
     }
 
     pub(super) fn with_advice(self, advice: &str) -> Self {
@@ -130,14 +158,14 @@ fn mask_words(message: &str, inputs: &str) -> String {
 impl fmt::Display for Mismatch {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let colon = if self.path.0.is_empty() { "" } else { ": " };
-        write!(f, "{}{colon}{}", self.path, self.what)
+        write!(f, "{}{colon}{}", self.shown_path(), self.what)
     }
 }
 
 /// Without the cause, which has the value.
 impl fmt::Debug for Mismatch {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Mismatch").field("path", &self.path).field("what", &self.what).finish()
+        f.debug_struct("Mismatch").field("path", &self.shown_path()).field("what", &self.what).finish()
     }
 }
 
