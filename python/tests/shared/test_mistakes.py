@@ -142,3 +142,25 @@ def test_the_refusal_in_an_event_loop_names_a_way_that_needs_no_await(client):
             return pool.submit(client.services).result()
 
     assert asyncio.run(import_in_a_loop()) == []
+
+
+def test_a_loss_handler_that_needs_arguments_is_one_warning_and_no_other_handler_is(script):
+    code, _, err = script.run("""
+        import functools
+        from unittest import mock
+        from gocore_etcd import Client
+
+        class Work:
+            def pause(self, reason=None, *others, now=True): ...
+            def stop(self, reason, *, now): ...
+
+        work = Work()
+        supplied = functools.partial(work.stop, "lost", now=True)
+        with Client(ENDPOINT, prefix=PREFIX) as client, client.lock("work") as lock:
+            for handler in work.pause, supplied, functools.wraps(work.stop)(lambda: 0), mock.Mock(), print, Work:
+                lock.on_lost(handler)
+            lock.on_lost(work.stop)
+            lock.on_lost(work.stop)
+        """)
+    warning = "the handler Work.stop will fail at a loss: it is called without arguments, but needs 'reason', 'now'"
+    assert (code, err) == (0, f"gocore_etcd: lock.on_lost: {warning}\n")
