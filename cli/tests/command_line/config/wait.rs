@@ -250,6 +250,8 @@ async fn a_warning_names_a_path_only_if_no_instance_knows_it() {
     let set = shell.config(&["set", "app", "limti", "5", "--wait"], 0).await;
     assert_eq!(set.err, "gocore-etcd: warning: no instance knows db.pol, limti\n");
     assert!(shell.config(&["status", "app"], 0).await.out.contains("does not know db, limti"));
+    let refused = shell.config(&["set", "app", "limit", "11", "--wait"], 1).await;
+    assert!(!refused.err.contains("no instance knows"), "the one that refuses knows the limit: {refused:?}");
 }
 
 #[tokio::test]
