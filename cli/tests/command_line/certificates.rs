@@ -4,11 +4,13 @@ use std::ops::Range;
 use std::sync::Arc;
 use std::time::{Duration, SystemTime};
 
-use gocore_etcd_tests::{Pki, Server, ServerOptions};
+use gocore_etcd_tests::balancer::round_robin;
+use gocore_etcd_tests::needs::OWN_MOUNTS;
+use gocore_etcd_tests::{Pki, Server, ServerOptions, needs};
 use serde_json::json;
 
 use crate::register::until_registered;
-use crate::shell::Shell;
+use crate::shell::{CommandOutput, Shell};
 
 const EX_UNAVAILABLE: i32 = 69;
 const EX_PROTOCOL: i32 = 76;
@@ -99,4 +101,43 @@ async fn an_https_check_fails_once_the_certificate_of_the_service_has_expired() 
     // etcd, which stands for the service, reads its files at each handshake.
     pki.renew("server", hours(-48, -1));
     until_registered(&shell, 0).await;
+}
+
+#[tokio::test]
+async fn check_names_the_address_of_a_host_name_whose_certificate_ends_and_goes_on_once_it_has_expired() {
+    needs!(Namespaces(OWN_MOUNTS));
+    let (shell, pkis, folder) = (Shell::open().await, [Pki::new(), Pki::new()], tempfile::tempdir().unwrap());
+    // Both servers advertise the same peer URL, which gives them one cluster id.
+    let peer = format!("http://{}", shell.server.address());
+    let (mut port, mut running) = (0, Vec::new());
+    for (number, pki) in (11..).zip(&pkis) {
+        let options = ServerOptions::new().tls(pki).flag(format!("--initial-advertise-peer-urls={peer}"));
+        let server = Server::start(options.flag(format!("--initial-cluster=default={peer}"))).await;
+        let (address, listener) = round_robin(([127, 0, 0, number], port).into(), vec![server.address()]).await;
+        port = address.port();
+        running.push((server, listener));
+    }
+    std::fs::write(folder.path().join("hosts"), "127.0.0.11 localhost\n127.0.0.12 localhost\n").unwrap();
+    std::fs::write(folder.path().join("ca.pem"), pkis[0].ca.cert.clone() + &pkis[1].ca.cert).unwrap();
+    let check = async || {
+        let with_hosts = ["unshare", "-rm", "sh", "-c", r#"mount --bind hosts /etc/hosts && exec "$0" "$@""#];
+        let arguments = ["--endpoints", &format!("https://localhost:{port}"), "--cacert", "ca.pem", "check", "--json"];
+        let mut command = shell.interruptible_command(&with_hosts, &arguments);
+        CommandOutput::of(command.env("RESOLV_MULTI", "on").current_dir(&folder)).await
+    };
+    assert_eq!(check().await.err, "");
+
+    let validity = hours(-23, 1);
+    pkis[1].renew("server", validity.clone());
+    let (soon, end) = (check().await, humantime::format_rfc3339_seconds(validity.end).to_string());
+    assert!(soon.err.contains(&format!("at 127.0.0.12, its certificate expires at {end}")), "{soon:?}");
+    assert_eq!(soon.json()["endpoints"][0]["certificate_expires"], end);
+
+    pkis[0].renew("server", validity);
+    let shared = check().await.err;
+    assert!(shared.lines().count() == 1 && shared.contains(&format!("{port}: its certificate expires")), "{shared}");
+
+    pkis[1].renew("server", hours(-48, -1));
+    let expired = check().await;
+    assert!(expired.err.contains("invalid peer certificate: certificate expired"), "{expired:?}");
 }
