@@ -111,11 +111,25 @@ async fn a_watch_reports_when_it_is_behind_and_when_it_is_current_again() {
 
 #[tokio::test]
 async fn a_watch_stays_quiet_after_it_was_suspended() {
+    assert_quiet_after_suspension(false).await;
+}
+
+#[tokio::test]
+async fn a_watch_behind_the_grpc_proxy_stays_quiet_after_it_was_suspended() {
+    assert_quiet_after_suspension(true).await;
+}
+
+async fn assert_quiet_after_suspension(is_behind_proxy: bool) {
     gocore_etcd_tests::repeat_if_stalled(async |stalls| {
         let shell = Shell::open().await;
+        let proxy = gocore_etcd_tests::GrpcProxy::start(&shell.server).await;
+        let endpoint = if is_behind_proxy { proxy.endpoint() } else { shell.server.endpoint() };
         stalls.watch_with_limit(&shell.server, Duration::from_millis(250));
-        let mut watch = shell.start(&["leader", "boss", "--watch"]);
+        let mut watch = shell.start(&["--endpoints", &endpoint, "leader", "boss", "--watch"]);
         assert_eq!(watch.line().await, "nobody leads");
+        // An event shows that the watch is open.
+        let _leadership = shell.client.campaign("boss", "me", 10 * TTL).await.unwrap();
+        assert!(watch.line().await.starts_with("me leads"));
         Job::signal(watch.pid(), libc::SIGSTOP);
         // Long enough for an age.
         tokio::time::sleep(Duration::from_secs(7)).await;
@@ -124,4 +138,21 @@ async fn a_watch_stays_quiet_after_it_was_suspended() {
         assert!(message.is_err(), "{message:?}");
     })
     .await;
+}
+
+#[tokio::test]
+async fn leader_without_a_name_lists_all_elections() {
+    let shell = Shell::open().await;
+    let none = shell.run(&["leader"]).await;
+    assert!(none.code == 0 && none.err.contains("no elections below /"), "{none:?}");
+    assert_eq!(shell.run(&["leader", "--json"]).await.err, "");
+    assert_eq!(shell.run(&["leader", "--watch"]).await.code, 64);
+
+    let _mail = shell.client.campaign("mail", "a", TTL).await.unwrap();
+    let _nested = shell.client.campaign("mail/eu", "b", TTL).await.unwrap();
+    let table = shell.run(&["leader"]).await.out;
+    let rows: Vec<Vec<_>> = table.lines().map(|line| line.split_whitespace().take(3).collect()).collect();
+    assert_eq!(rows, [["ELECTION", "IDENTITY", "STATE"], ["mail", "a", "leads"], ["mail/eu", "b", "leads"]]);
+    let (all, one) = (shell.run(&["leader", "--json"]).await, shell.run(&["leader", "mail", "--json"]).await);
+    assert_eq!(all.json()[0], one.json()[0]);
 }
