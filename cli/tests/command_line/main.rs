@@ -17,3 +17,4 @@ mod test_server;
 mod unattended;
 mod unavailable;
 mod usage;
+mod waiting_jobs;
