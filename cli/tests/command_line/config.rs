@@ -11,6 +11,7 @@ mod instances;
 mod languages;
 mod pasted;
 mod recipes;
+mod renaming;
 mod secrets;
 mod several_lines;
 mod status;
