@@ -95,12 +95,14 @@ async fn an_https_check_fails_once_the_certificate_of_the_service_has_expired() 
     let service = Server::start(ServerOptions::new().tls(&pki)).await;
     let (url, ca) = (format!("{}/version", service.endpoint()), pki.ca.cert_file.to_str().expect("text"));
     let check = ["--check", &url, "--check-cacert", ca, "--check-interval", "50ms", "--check-timeout", "1m"];
-    let _job =
+    let mut job =
         shell.start(&[&["register", "api", "one", "10.0.0.1:80"], &check[..], &["--", "sleep", "1000"]].concat());
     until_registered(&shell, 1).await;
     // etcd, which stands for the service, reads its files at each handshake.
     pki.renew("server", hours(-48, -1));
     until_registered(&shell, 0).await;
+    let message = job.stderr_line_with("certificate expired").await;
+    assert!(!message.contains("seconds ago"), "a reason that changes is logged again and again: {message}");
 }
 
 #[tokio::test]

@@ -6,7 +6,8 @@ use der::{Decode, Tag, TagNumber, Tagged};
 /// Whether the certificate says `CA:FALSE`. One that says nothing, such as a root of version 1, may be an authority.
 pub(super) fn is_marked_as_leaf(certificate: &[u8]) -> bool {
     // The first field is `cA`. It is usually left out if it is false.
-    basic_constraints(certificate).is_some_and(|fields| fields.first().is_none_or(|ca| ca.decode_as() != Ok(true)))
+    basic_constraints(certificate)
+        .is_some_and(|fields| fields.first().is_none_or(|ca| ca.tag() != Tag::Boolean || ca.value() == [0]))
 }
 
 /// The fields of this extension (RFC 5280, 4.1 and 4.2.1.9), which webpki does not show.
