@@ -53,7 +53,8 @@ file(GLOB_RECURSE sources CONFIGURE_DEPENDS core/src/* ffi/* include/* xtask/src
 add_custom_command(
   OUTPUT "${shared}" "${prefix}/lib/${soname}" "${static}"
   COMMAND "${CMAKE_COMMAND}" -E env "CARGO_TARGET_DIR=${PROJECT_BINARY_DIR}/target"
-    "${GOCORE_ETCD_CARGO}" run --locked --package xtask -- install --prefix "${prefix}" --profile "${GOCORE_ETCD_PROFILE}"
+    "${GOCORE_ETCD_CARGO}" run --locked --package xtask -- install --prefix "${prefix}"
+    --profile "${GOCORE_ETCD_PROFILE}" --library-only
   DEPENDS ${sources} "${manifest}" Cargo.lock core/Cargo.toml
   WORKING_DIRECTORY "${PROJECT_SOURCE_DIR}"
   COMMENT "Building gocore_etcd with cargo"

@@ -15,14 +15,21 @@ pub(crate) struct Options {
     /// Put the prefix below this directory
     #[arg(long, value_name = "DIR")]
     destdir: Option<PathBuf>,
-    /// The profile of cargo
+    /// The profile of cargo. `dev` is unoptimized, and shares its build with the demo and the tests
     #[arg(long, default_value = "release")]
     profile: String,
+    /// With the profile `dev`, build only the library, without sharing the build
+    #[arg(long)]
+    library_only: bool,
 }
 
 pub(crate) fn run(options: &Options) -> Result<()> {
     let to = destination(&options.prefix, options.destdir.as_deref())?;
-    let library = library::build(&options.profile)?.stripped(&Binutils::of_machine())?;
+    let library = match options.profile.as_str() {
+        "dev" if !options.library_only => library::of_workspace()?,
+        profile => library::build(profile)?,
+    };
+    let library = library.stripped(&Binutils::of_machine())?;
     for file in install::install(&library, &to, "lib")? {
         println!("{}", file.display());
     }

@@ -21,7 +21,9 @@ pub(crate) fn run_command(mut command: Command) -> Result<()> {
 /// this build.
 pub(crate) fn demo(args: &[String]) -> Result<()> {
     eprintln!("building the library, the command line and the demo ...");
-    let build = cargo(&["build", "--locked", "--lib", "--bin", "demo", "--bin", "agent", "--bin", "gocore-etcd"]);
+    let mut build = cargo(&["build", "--locked", "--lib", "--bin", "demo", "--bin", "agent", "--bin", "gocore-etcd"]);
+    // For `cargo xtask etcd`, so that the first programs of the README compile no Rust.
+    build.args(["--bin", "find-etcd"]);
     let [demo] = build_files(build, ["demo"])?;
     exec(Command::new(demo).args(args).envs(DevBuild::from_cargo()?.variables()))
 }

@@ -5,7 +5,7 @@ use std::process::Command;
 
 use anyhow::Result;
 
-use crate::cargo::{build_files, remove_package_env};
+use crate::cargo::{build_files, cargo, remove_package_env};
 use crate::install::{Binutils, with_only_our_symbols, without_debug_symbols};
 use crate::paths::workspace;
 use crate::platform::{Platform, host};
@@ -57,6 +57,15 @@ pub fn build(profile: &str) -> Result<Library> {
         _ => cargo.arg("rustc").args(PACKAGE_ARGS).args(CRATE_TYPES),
     };
     run_build(cargo, profile, host()?)
+}
+
+/// The unoptimized library that the demo and the tests use. Builds it, and their harness, if they have not.
+///
+/// # Errors
+/// Why the build failed.
+pub fn of_workspace() -> Result<Library> {
+    // With `--package`, cargo would choose other features, and compile the dependencies again.
+    run_build(cargo(&["build", "--locked", "--lib"]), "dev", host()?)
 }
 
 /// Builds the library for all Linux distributions on `platform`: with glibc 2.28 or newer, or with musl.

@@ -95,6 +95,8 @@ async fn a_project_builds_the_library_from_git_once_and_installs_it_with_its_pro
     run_successfully(project.cmake(&["-B", "build", "-DGOCORE_ETCD_PROFILE=dev"]));
     assert!(!project.path("build/_deps/gocore_etcd-build/target").exists(), "configuring builds nothing");
     project.build();
+    let built = |name: &str| project.path("build/_deps/gocore_etcd-build/target/debug").join(name).exists();
+    assert!(built("libgocore_etcd.a") && !built("libgocore_etcd_tests.rlib"), "only the library is built");
 
     let mut status = Command::new("git");
     status.args(["status", "--porcelain", "--ignored"]).current_dir(project.path("build/_deps/gocore_etcd-src"));
