@@ -145,7 +145,7 @@ fn command(args: &[String]) -> Command {
 /// How many skipped tests are named for each reason. The others are only counted.
 const MAX_NAMED_TESTS: usize = 3;
 
-/// The end of the output: what was not run, one line for each reason.
+/// The end of the output: what was not run, as each reason with its items below it.
 fn summary(args: &[String], any_was_run: bool, skipped: &str) -> String {
     if !any_was_run {
         return "no test was run".to_owned();
@@ -166,9 +166,9 @@ fn summary(args: &[String], any_was_run: bool, skipped: &str) -> String {
     for (why, what) in reasons {
         let mut named: Vec<_> = what.iter().take(MAX_NAMED_TESTS).map(ToString::to_string).collect();
         if what.len() > MAX_NAMED_TESTS {
-            named.push(format!("{} more", what.len() - MAX_NAMED_TESTS));
+            named.push(format!("and {} more", what.len() - MAX_NAMED_TESTS));
         }
-        summary += &format!("\n  {} ({why})", named.join(", "));
+        summary += &format!("\n  {why}:\n    {}", named.join("\n    "));
     }
     summary
 }

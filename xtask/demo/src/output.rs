@@ -46,12 +46,18 @@ impl Output {
 
     /// Prints the title of a demo part, its parameters, and the names of the columns.
     pub(crate) fn title(&self, title: &str, parameters: &[(&str, &str)]) {
-        let mut text = format!("\n{}\n\n", self.paint(BOLD, title));
+        self.plain_title(title);
+        let mut text = "\n".to_owned();
         for (name, value) in parameters {
             let _ = writeln!(text, "  {name:<12}{value}");
         }
         let _ = write!(text, "\n  {}", self.paint(DIM, "seconds  who       token  revision  what happens"));
         print(&text);
+    }
+
+    /// Prints the title of a part without a table.
+    pub(crate) fn plain_title(&self, title: &str) {
+        print(&format!("\n{}", self.paint(BOLD, title)));
     }
 
     pub(crate) fn heading(&self, heading: &str) {

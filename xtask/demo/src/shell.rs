@@ -18,6 +18,7 @@ pub(crate) async fn run(environment: &Environment, program: &Path, output: &Outp
     let instance = Descriptor::new("shop", "shop-1", "10.0.0.1:8080");
     let _instance = client.register(instance, TTL).await?;
     let _lock = client.lock("jobs/cleanup", TTL).await?;
+    output.plain_title("The command line: what an operator sees");
     for arguments in ["services", "locks", "check"] {
         output.heading(&format!("$ gocore-etcd {arguments}"));
         let status = command(environment, program, arguments).status().await;

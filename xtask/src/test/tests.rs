@@ -7,14 +7,17 @@ const NO_TEST_RAN: bool = false;
 fn the_summary_names_what_was_not_run_once() {
     assert_eq!(summary(&[], TESTS_RAN, ""), "not run: nothing");
     let text = summary(&[], TESTS_RAN, "b: no g++\na: no cmake\nb: no g++\n");
-    assert_eq!(text, "not run:\n  a (no cmake)\n  b (no g++)");
+    assert_eq!(text, "not run:\n  no cmake:\n    a\n  no g++:\n    b");
 }
 
 #[test]
 fn the_summary_is_short_however_much_was_not_run() {
     let skipped: String = (0..100).map(|n| format!("test {n:02}: takes long: run it with `--all`\n")).collect();
     let text = summary(&[], TESTS_RAN, &skipped);
-    assert_eq!(text, "not run:\n  test 00, test 01, test 02, 97 more (takes long: run it with `--all`)");
+    assert_eq!(
+        text,
+        "not run:\n  takes long: run it with `--all`:\n    test 00\n    test 01\n    test 02\n    and 97 more"
+    );
 }
 
 #[test]
