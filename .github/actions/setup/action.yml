@@ -16,7 +16,7 @@ runs:
         RUST: ${{ inputs.rust }}
     - uses: actions/setup-go@v6
       with:
-        go-version: stable
+        go-version-file: tools/etcd/go.mod
         cache: false
     - if: runner.os == 'Linux'
       run: sudo apt-get update
