@@ -3,6 +3,7 @@
 
 mod basics;
 mod candidacy;
+mod documented_leader;
 mod fixtures;
 mod observers;
 mod permissions;
