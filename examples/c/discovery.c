@@ -2,7 +2,8 @@
  *
  *   cc discovery.c -lgocore_etcd -o discovery && ./discovery [ENDPOINT]...       (default: 127.0.0.1:2379)
  *
- * Start and stop instances with the example `registry`. It ends when the last instance is gone. */
+ * Start and stop instances with the example `registry`. It ends when the last instance is gone.
+ * A real program goes on: the list can be briefly empty after an outage. */
 
 #define _POSIX_C_SOURCE 200809L
 

@@ -3,6 +3,7 @@
 //   c++ -std=c++17 discovery.cpp -lgocore_etcd -o discovery && ./discovery [ENDPOINT]...      (default: 127.0.0.1:2379)
 //
 // Start and stop instances with the example `registry`. This program ends when the last instance is gone.
+// A real program goes on: the list can be briefly empty after an outage.
 
 #include <gocore_etcd.hpp>
 

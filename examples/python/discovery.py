@@ -2,6 +2,7 @@
 
 ``python discovery.py [ENDPOINT]...`` (default: 127.0.0.1:2379). Start and stop instances with ``registry.py``. The
 program exits when the last instance is gone, or at SIGTERM.
+A real program goes on: the list can be briefly empty after an outage.
 """
 
 import signal

@@ -10,6 +10,7 @@ from gocore_etcd.aio import Client
 
 async def main() -> None:
     """Run until the last instance is gone, or until SIGTERM."""
+    # A real program goes on: the list can be briefly empty after an outage.
     following = asyncio.ensure_future(follow())
     asyncio.get_running_loop().add_signal_handler(signal.SIGTERM, following.cancel)
     await asyncio.wait([following])

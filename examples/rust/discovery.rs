@@ -2,6 +2,7 @@
 //!
 //! Run with `cargo run --bin discovery [ENDPOINT]...` (default: 127.0.0.1:2379). Start and stop instances with the
 //! example `registry`. It exits when the last instance is gone.
+//! A real program goes on: the list can be briefly empty after an outage.
 
 use gocore_etcd_core::{Client, ClientConfig, ErrorKind, Result, ServiceEventKind};
 

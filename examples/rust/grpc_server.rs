@@ -54,7 +54,6 @@ async fn pause_on_signal(registration: &Registration) {
         _ = terminate.recv() => {}
         _ = tokio::signal::ctrl_c() => {}
     }
-    if let Err(error) = registration.pause().await {
-        eprintln!("{error}"); // closing the client deregisters it
-    }
+    // Without etcd, this must not delay the end. Closing the client deregisters the instance anyway.
+    _ = tokio::time::timeout(Duration::from_secs(1), registration.pause()).await;
 }
