@@ -9,6 +9,7 @@ use gocore_etcd_release::paths::workspace;
 use gocore_etcd_tests::cargo::{output_of, remove_package_env};
 use gocore_etcd_tests::{documents, free_port};
 use tokio::io::{AsyncBufReadExt, BufReader};
+use tokio::process::Child;
 
 /// The environment variable with a target directory for the clone. Without it, the clone builds everything.
 const CLONE_TARGET: &str = "GOCORE_ETCD_CLONE_TARGET";
@@ -28,33 +29,69 @@ fn typed(clone: &Path, line: &str) -> Command {
     for name in ["ETCD_BIN", "CARGO_TARGET_DIR", "PROTOC"] {
         shell.env_remove(name);
     }
+    // These name the build of this test run.
+    for (name, _) in env::vars().filter(|(name, _)| name.starts_with("GOCORE_ETCD_BUILT_") || name == "LD_LIBRARY_PATH")
+    {
+        shell.env_remove(name);
+    }
     shell.envs(env::var_os(CLONE_TARGET).map(|target| ("CARGO_TARGET_DIR", target)));
     shell
 }
 
+/// Saves the README's program in this language. Only the port differs: another etcd may listen on 2379.
+fn save_program(file: &Path, language: &str, address: &str) {
+    let code = &documents::blocks_of("README.md", language)[0].code;
+    assert!(code.contains("127.0.0.1:2379"), "{code}");
+    fs::write(file, code.replace("127.0.0.1:2379", address)).expect("written");
+}
+
+/// Starts a command that keeps running, and returns its first line.
+async fn start(command: Command) -> (Child, String) {
+    let mut command = tokio::process::Command::from(command);
+    let mut child = command.stdin(Stdio::piped()).stdout(Stdio::piped()).kill_on_drop(true).spawn().expect("a shell");
+    let line = BufReader::new(child.stdout.as_mut().expect("a pipe")).lines().next_line().await;
+    (child, line.expect("text").expect("it has started"))
+}
+
+/// Runs the first programs, and returns what the commands have written to standard error.
+async fn run_first_programs(clone: &Path) -> String {
+    let log = tempfile::NamedTempFile::new().expect("a file");
+    let messages = || fs::read_to_string(&log).expect("text");
+    let logged = |line: &str| {
+        let mut command = typed(clone, line);
+        command.stderr(log.as_file().try_clone().expect("a descriptor"));
+        command
+    };
+    let run = |start| output_of(&mut logged(&step(start))).unwrap_or_else(|why| panic!("{why:#}\n{}", messages()));
+
+    let (port, _reservation) = free_port();
+    let (_etcd, address) = start(logged(&format!("{} --port {port}", step("cargo xtask etcd")))).await;
+    assert_eq!(address, format!("127.0.0.1:{port}"));
+    save_program(&clone.join("first.py"), "python", &address);
+    assert_eq!(run("cargo xtask python"), "10.0.0.5:8080\n8080\n");
+
+    save_program(&clone.join("watch.c"), "c", &address);
+    run("cargo xtask install --profile dev");
+    run("cc ");
+    let (mut watch, settings) = start(logged(&step("./watch"))).await;
+    assert_eq!(settings, r#"{"server":{"port":8080}}"#);
+    // Waiting closes its input.
+    assert!(watch.wait().await.expect("it ran").success());
+    messages()
+}
+
 #[tokio::test]
 #[ignore = "takes long; `cargo xtask test --all` runs it"]
-async fn the_steps_of_the_readme_lead_from_a_clone_to_the_result_of_its_example() {
-    let (start_etcd, run_example) = (step("cargo xtask etcd"), step("cargo xtask python"));
-    let clone = tempfile::TempDir::with_prefix("a clone ").expect("a directory");
-    output_of(Command::new("git").args(["clone", "--quiet"]).arg(workspace()).arg(clone.path())).expect("a clone");
-
-    // Only the port differs from the README: another etcd may listen on 2379.
-    let (port, _reservation) = free_port();
-    let started = Instant::now();
-    let mut etcd = tokio::process::Command::from(typed(clone.path(), &format!("{start_etcd} --port {port}")));
-    let mut etcd = etcd.stdout(Stdio::piped()).kill_on_drop(true).spawn().expect("a shell");
-    let mut lines = BufReader::new(etcd.stdout.take().expect("a pipe")).lines();
-    let address = lines.next_line().await.expect("text").expect("etcd has started");
-    assert_eq!(address, format!("127.0.0.1:{port}"));
-    println!("{start_etcd}: {:.0?}", started.elapsed());
-
-    let example = &documents::blocks_of("README.md", "python")[0].code;
-    assert!(example.contains("127.0.0.1:2379"), "{example}");
-    let file = run_example.rsplit(' ').next().expect("a file");
-    fs::write(clone.path().join(file), example.replace("127.0.0.1:2379", &address)).expect("written");
-    let started = Instant::now();
-    let printed = output_of(&mut typed(clone.path(), &run_example)).unwrap_or_else(|why| panic!("{why:#}"));
-    assert_eq!(printed, "10.0.0.5:8080\n8080\n");
-    println!("{run_example}: {:.0?}", started.elapsed());
+async fn the_first_programs_of_the_readme_work_in_a_clone_and_compile_no_rust_after_the_demo() {
+    for follows_demo in [true, false] {
+        let clone = tempfile::TempDir::with_prefix("a clone ").expect("a directory");
+        output_of(Command::new("git").args(["clone", "--quiet"]).arg(workspace()).arg(clone.path())).expect("a clone");
+        if follows_demo {
+            output_of(&mut typed(clone.path(), &step("cargo xtask demo"))).unwrap_or_else(|why| panic!("{why:#}"));
+        }
+        let started = Instant::now();
+        let messages = run_first_programs(clone.path()).await;
+        println!("after the demo: {follows_demo}; {:.0?}", started.elapsed());
+        assert_eq!(messages.contains("Compiling") || messages.contains("maturin"), !follows_demo, "{messages}");
+    }
 }
