@@ -136,8 +136,9 @@ impl Client {
     /// All contenders of a lock are in one queue. No contender overtakes an exclusive one, so writers do not starve.
     /// For the same reason, a holder that requests the lock a second time may deadlock.
     ///
-    /// It sends as many requests as [`Client::lock`]. With a limit of N up to 32, a waiter watches N predecessors, and
-    /// a release wakes at most N waiters. With a higher limit, each waiter watches the queue, and only the next one
+    /// Without waiting, it sends as many requests as [`Client::lock`]. With a limit of N up to 32, a waiter watches N
+    /// predecessors, and a release makes up to N waiters read the queue. So let many tasks of one program pass a local
+    /// semaphore with the same limit first. With a higher limit, each waiter watches the queue, and only the next one
     /// reads it.
     ///
     /// A reader cannot become a writer: it must unlock first. Each contender obeys its own limit. If limits differ,
