@@ -4,6 +4,7 @@ import dataclasses
 import json
 import traceback
 from collections.abc import Sequence
+from typing import Annotated, Literal
 
 import pytest
 
@@ -123,3 +124,13 @@ def test_the_warning_about_an_ignored_value_shows_no_secret_key(manager, shop, c
     manager(shop, keys={"api_tokens.s3cret.prot": "1"}).read()
     assert "a value below api_tokens is ignored" in caplog.text
     assert "s3cret" not in caplog.text
+
+
+@pytest.mark.parametrize("is_model", [True, False])
+def test_a_refusal_in_a_union_names_the_source_of_the_value_and_not_of_the_tag(manager, model, pydantic, is_model):
+    disk, s3 = model(kind=(Literal["disk"], "disk")), model(kind=(Literal["s3"], "s3"), port=(int, 1))
+    store = Annotated[disk | s3, pydantic.Field(discriminator="kind")]
+    settings = (model if is_model else dataclass)(store=(store, s3()))
+    error = refusal(manager(settings, "store: {kind: s3}", {"store.port": "s3cret"}).read)
+    assert "; store.port is set in /test/" in error
+    assert "shop.yaml" not in error

@@ -190,6 +190,11 @@ async fn a_failed_registration_of_cplusplus_waits_for_its_health_check_but_not_f
 }
 
 #[tokio::test]
+async fn a_refusal_in_cplusplus_names_the_source_of_a_value_that_its_validator_cannot_read() {
+    run_cplusplus_program("refusal.cpp").await;
+}
+
+#[tokio::test]
 async fn calls_work_at_exit_and_on_a_thread_that_is_ending() {
     needs!(Cplusplus);
     let (server, program) = (Server::plain().await, compile("ending_thread.cpp"));

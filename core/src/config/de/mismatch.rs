@@ -19,9 +19,8 @@ const MAX_MESSAGE: usize = 1000;
 /// Which value does not fit, and why.
 #[derive(Clone, PartialEq)]
 pub(crate) struct Mismatch {
-    path: Path,
-    /// For each step of `path`, whether it is a key of a map, and so data, not a name that the type declares.
-    is_data: Vec<bool>,
+    /// Each step has `true` if it is a key of a map, and so data, not a name that the type declares.
+    path: Vec<(Step, bool)>,
     what: String,
     cause: Cause,
     /// What the type has expected instead of a value of another type. It is not masked, and never shown.
@@ -46,14 +45,7 @@ pub(crate) enum Cause {
 impl Mismatch {
     /// A mismatch with a text that has no value in it.
     pub(super) fn new(cause: Cause, what: impl fmt::Display) -> Self {
-        Self {
-            path: Path::default(),
-            is_data: Vec::new(),
-            what: what.to_string(),
-            cause,
-            expected: String::new(),
-            needs_masking: false,
-        }
+        Self { path: Vec::new(), what: what.to_string(), cause, expected: String::new(), needs_masking: false }
     }
 
     fn quoting(cause: Cause, what: impl fmt::Display) -> Self {
@@ -70,13 +62,13 @@ impl Mismatch {
 
     /// The keys and indexes that lead to the value. They end early where serde has buffered it, as for `flatten`.
     pub(crate) fn keys(&self) -> Vec<String> {
-        self.path.0.iter().map(|step| step.name.clone()).collect()
+        self.path.iter().map(|(step, _)| step.name.clone()).collect()
     }
 
     /// Continues the path to `keys`, which start with it.
     pub(crate) fn located_at(mut self, keys: &[String]) -> Self {
-        self.path.0.extend(Path::of(keys.iter().skip(self.path.0.len())).0);
-        self.is_data.resize(self.path.0.len(), true);
+        let rest = Path::of(keys.iter().skip(self.path.len()));
+        self.path.extend(rest.0.into_iter().map(|step| (step, true)));
         self
     }
 
@@ -95,17 +87,15 @@ impl Mismatch {
     }
 
     fn prepend(mut self, step: Step, is_data: bool) -> Self {
-        self.path.0.insert(0, step);
-        self.is_data.insert(0, is_data);
+        self.path.insert(0, (step, is_data));
         self
     }
 
     /// Below the name of a secret, the path ends before the first key of a map, which may be a secret too.
     fn shown_path(&self) -> Path {
-        let steps = &self.path.0;
-        let secret = steps.iter().position(|step| is_secret_name(&step.name)).unwrap_or(steps.len());
-        let end = (secret + 1..steps.len()).find(|at| self.is_data[*at]).unwrap_or(steps.len());
-        Path(steps[..end].to_vec())
+        let secret = self.path.iter().position(|(step, _)| is_secret_name(&step.name)).unwrap_or(usize::MAX);
+        let shown = self.path.iter().enumerate().take_while(|(at, (_, is_data))| *at <= secret || !is_data);
+        Path(shown.map(|(_, (step, _))| step.clone()).collect())
     }
 
     pub(super) fn with_advice(self, advice: &str) -> Self {
@@ -157,7 +147,7 @@ fn mask_words(message: &str, inputs: &str) -> String {
 
 impl fmt::Display for Mismatch {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let colon = if self.path.0.is_empty() { "" } else { ": " };
+        let colon = if self.path.is_empty() { "" } else { ": " };
         write!(f, "{}{colon}{}", self.shown_path(), self.what)
     }
 }
