@@ -20,7 +20,9 @@ static void wait_until(Counter &counter, int count)
 static void use_client()
 {
     Counter updates, failed_changes;
-    const auto watch = client.kv().watch("/a", [&](const etcd::WatchUpdate &) {
+    const auto watch = client.kv().watch("/a", [&](const etcd::WatchUpdate &update) {
+        if (update.kind() == etcd::UpdateKind::connected)
+            return;
         CHECK(updates.count() == 0 || etcd::Subscription::cancel_current());
         updates.add();
     });
