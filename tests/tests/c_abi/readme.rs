@@ -66,7 +66,7 @@ async fn the_first_programs_print_the_error_and_fail_if_etcd_refuses_their_write
     let server = Server::plain().await;
     server.client().await.alarm(AlarmAction::Activate, AlarmType::Nospace, None).await.expect("etcd is full");
     let start = "docs/getting-started.md";
-    let places = [(start, "c", 0), (start, "c", 1), ("docs/c-and-cpp.md", "c", 0)];
+    let places = [(start, "c", 0), (start, "c", 1), ("docs/c-and-cpp.md", "c", 1)];
     for (page, language, index) in places.into_iter().chain(has_cplusplus().then_some((start, "cpp", 0))) {
         let program =
             documents::blocks_of(page, language).into_iter().filter(|block| block.runs).nth(index).expect("a program");
