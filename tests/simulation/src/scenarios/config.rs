@@ -55,7 +55,8 @@ async fn save(world: World, name: String, value_count: usize, end: Instant) {
     let source = client.config_source(NAME).expect("the client is open");
     while Instant::now() < end {
         sleep(random::millis(1..2000)).await;
-        let (number, revision) = match assert_returns_within(2 * REQUEST_TIMEOUT, "load", source.load()).await {
+        let load = Box::pin(source.load());
+        let (number, revision) = match assert_returns_within(2 * REQUEST_TIMEOUT, "load", load).await {
             Ok(document) => (number_of(&name, &document, value_count), document.revision()),
             Err(error) if error.kind() == ErrorKind::NotFound => (0, 0),
             Err(error) => {
