@@ -93,23 +93,28 @@ def test_the_end_of_a_block_keeps_the_request_timeout(impatient, etcd, caplog):
 def test_a_view_has_an_age_after_its_process_was_suspended(script, endpoint):
     proxy = Proxy(endpoint)
     source = f"""
-        import os, signal
-        from gocore_etcd import Client
+        from gocore_etcd import Client, Descriptor
 
-        with Client({proxy.endpoint!r}, prefix=PREFIX) as client:
+        with Client({proxy.endpoint!r}, prefix=PREFIX) as client, Client(ENDPOINT, prefix=PREFIX) as other:
             view = client.service_view("shop")
             view.wait_synced(0)
-            while view.age():
-                pass
-            os.kill(os.getpid(), signal.SIGSTOP)
+            # The age is zero before etcd has confirmed the watch. A change shows that the confirmation was read.
+            # It comes from another client, because a registration has a watch too.
+            instance = other.register(Descriptor("shop", "1", "h:1"), ttl=600)
+            view.wait_synced(1)
+            print(view.age(), flush=True)
+            input()
             print(view.age(), flush=True)
             while view.age():
                 pass
         """
     with script.start(source) as process:
+        assert float(process.stdout.readline()) == 0
+        proxy.pause()  # any message of the watch would end the age before it is read
+        process.send_signal(signal.SIGSTOP)
         os.waitpid(process.pid, os.WUNTRACED)
         time.sleep(7)
-        proxy.pause()  # or etcd's answer could end the age before it is read
+        print(file=process.stdin, flush=True)
         process.send_signal(signal.SIGCONT)
         age = float(process.stdout.readline())
         proxy.resume()
