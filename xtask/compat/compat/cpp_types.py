@@ -14,6 +14,7 @@ _RECORDS = (CursorKind.STRUCT_DECL, CursorKind.CLASS_DECL)
 _SCOPES = (*_RECORDS, CursorKind.CLASS_TEMPLATE, CursorKind.ENUM_DECL, CursorKind.NAMESPACE)
 _ITEMS = (*_SCOPES, CursorKind.FIELD_DECL, CursorKind.ENUM_CONSTANT_DECL, CursorKind.TYPE_ALIAS_DECL)
 _NAMESPACE = "gocore::etcd::"
+_PUBLIC_ABI_TAG = re.compile(r'#define GOCORE_ETCD_(?!DETAIL_).*abi_tag\("(\w+)"\)')
 
 
 def breaks(old: Tree, new: Tree) -> Iterator[str]:
@@ -73,9 +74,9 @@ def _spelling(of: Type) -> str:
 
 
 def _abi_tag(tree: Tree, record: Cursor) -> list[str]:
-    # libclang does not expose this attribute. All structs get it from one macro.
+    # libclang does not expose this attribute. All public structs get it from one macro.
     children = record.type.get_canonical().get_declaration().get_children()
     if not any(child.kind == CursorKind.UNEXPOSED_ATTR for child in children):
         return []
     headers = sorted((tree.root / "include").rglob("*.hpp"))
-    return [tag for header in headers for tag in re.findall(r'#define .*abi_tag\("(\w+)"\)', header.read_text())]
+    return [tag for header in headers for tag in _PUBLIC_ABI_TAG.findall(header.read_text())]

@@ -137,6 +137,7 @@ def test_breaks_in_cpp_are_found(old: Tree, new: Tree) -> None:
     edit(new, "include/gocore_etcd/lock.hpp", " token() const", " fencing_token() const")
     edit(new, "include/gocore_etcd/txn_lock_guard.hpp", "lock.token()", "lock.fencing_token()")
     edit(new, "include/gocore_etcd/election.hpp", "struct ElectionOptions {", "struct ElectionOptions { Duration a;")
+    (new.root / "include/detail.hpp").write_text('#define GOCORE_ETCD_DETAIL_ABI_TAG [[gnu::abi_tag("v99")]]')
     assert_reported(
         cpp.breaks(old, new),
         "LockOptions::limit was long",
