@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use gocore_etcd_core::{Client, ClientConfig, LossReason};
 use gocore_etcd_tests::fixtures::{WAIT_TIMEOUT, client_of};
-use gocore_etcd_tests::{Server, eventually};
+use gocore_etcd_tests::{Proxy, Server, eventually, repeat_if_stalled};
 use tokio::time::timeout;
 
 const TTL: Duration = Duration::from_secs(2);
@@ -60,4 +60,23 @@ async fn a_lease_that_ends_in_an_outage_longer_than_its_ttl_is_revoked_afterward
     server.restart().await;
     let revoked = async || (server.metrics().await.requests_of("LeaseRevoke") > 0).then_some(());
     eventually(WAIT_TIMEOUT, "the lease is revoked", revoked).await;
+}
+
+#[tokio::test]
+async fn a_lease_is_alive_although_its_grant_has_taken_longer_than_its_ttl() {
+    repeat_if_stalled(async |stalls| {
+        let server = Server::plain().await;
+        stalls.watch(&server);
+        let proxy = Proxy::start(server.address());
+        let config = ClientConfig::new([proxy.endpoint()]).request_timeout(WAIT_TIMEOUT);
+        let client = Client::connect(config).await.expect("connect");
+        proxy.hold_requests();
+        let mut granting = Box::pin(client.lease(TTL));
+        timeout(TTL, &mut granting).await.expect_err("etcd has not got the request");
+        proxy.end_fault();
+        let lease = granting.await.expect("lease");
+        assert!(lease.is_alive());
+        client.kv().put_under("/online/me", "", lease.id()).await.expect("put");
+    })
+    .await;
 }
