@@ -22,6 +22,7 @@ mod login;
 mod monitoring;
 mod ordinary;
 mod outage;
+mod paused_calls;
 mod rare_responses;
 mod raw;
 mod readme;
