@@ -6,7 +6,7 @@ use gocore_etcd_core::{
     Change, ClientConfig, Descriptor, Document, ErrorKind, KvWatch, Range, ServiceEventKind, WatchOptions, WatchUpdate,
 };
 use gocore_etcd_tests::fixtures::client;
-use gocore_etcd_tests::{Auth, GrpcProxy, Log, Server, ServerOptions, eventually};
+use gocore_etcd_tests::{Auth, GrpcProxy, Log, Server, ServerOptions, eventually, repeat_if_stalled};
 use tokio::time::{sleep, timeout};
 
 use crate::fixtures::{WAIT_TIMEOUT, as_user, client_of_user, connect_with};
@@ -220,4 +220,26 @@ async fn rounds_of_renewals_through_the_proxy_keep_their_connection() {
     eventually(3 * WAIT_TIMEOUT, "several rounds", has_renewed).await;
     // The next stream after a failed one gets a new connection.
     assert_eq!(log.lines(&["failed at its end"]), [""; 0]);
+}
+
+/// The proxy answers twice a second, however many renewals it has.
+#[tokio::test]
+async fn many_leases_stay_alive() {
+    const TTL: Duration = Duration::from_secs(5);
+    repeat_if_stalled(async |stalls| {
+        let server = Server::plain().await;
+        let proxy = GrpcProxy::start(&server).await;
+        stalls.watch(&server);
+        let client = client([proxy.endpoint()]).await;
+        let mut watch = client.kv().watch("/shows-the-proxy").expect("watch");
+        while watch.next().await.expect("open") != WatchUpdate::Connected(true) {}
+        let mut leases = Vec::new();
+        for _ in 0..400 {
+            leases.push(client.lease(TTL).await.expect("lease"));
+        }
+        // A fixed sleep, because the test expects that nothing happens.
+        sleep(2 * TTL).await;
+        assert_eq!(leases.iter().filter(|lease| !lease.is_alive()).count(), 0);
+    })
+    .await;
 }
