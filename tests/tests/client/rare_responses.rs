@@ -8,7 +8,7 @@ use bytes::Bytes;
 use gocore_etcd_core::{Client, ErrorKind, Op, Range, Txn};
 use gocore_etcd_tests::fixtures::{keys, without_timers};
 use gocore_etcd_tests::relay::{self, Action, Interceptor, Status};
-use gocore_etcd_tests::{Log, Server, eventually};
+use gocore_etcd_tests::{GrpcProxy, Log, Server, eventually};
 use tokio::time::timeout;
 
 use crate::fixtures::{WAIT_TIMEOUT, client, client_of};
@@ -19,6 +19,7 @@ const QUEUE: &str = "/go-core/locks/k/";
 
 const TIMED_OUT: Status = Status(14, "etcdserver: request timed out");
 const NO_SPACE: Status = Status(8, "etcdserver: mvcc: database space exceeded");
+const TOO_MANY: Status = Status(8, "etcdserver: too many requests");
 const NO_LEASE: Status = Status(5, "etcdserver: requested lease not found");
 
 type Rule = Box<dyn FnMut(&str, &Bytes) -> Option<Action> + Send>;
@@ -178,4 +179,43 @@ async fn a_write_whose_response_cannot_be_decoded_may_have_been_applied_and_is_n
     let error = ours.kv().put("/k", "v").await.expect_err("garbage");
     assert_eq!((error.kind(), error.maybe_applied()), (ErrorKind::Malformed, true), "{error}");
     assert!(ours.kv().get("/k").await.expect("the client still works").is_none());
+}
+
+#[tokio::test]
+async fn writes_avoid_the_member_that_has_refused_one_as_too_many() {
+    let (server, faults) = (Server::plain().await, Faults::default());
+    let (refuse, mut refusals) = tokio::sync::mpsc::unbounded_channel();
+    faults.add(move |method, _| (method == "Put" && refuse.send(()).is_ok()).then_some(Action::Refuse(TOO_MANY)));
+    let lagging = relay::start(server.address(), faults).await;
+    let kv = client([lagging, server.address()].map(|address| address.to_string())).await.kv();
+    let is_refused = async || kv.put("/k", "").await.map(|_| refusals.try_recv().ok()).expect("put");
+    eventually(WAIT_TIMEOUT, "a write reaches the lagging member", is_refused).await;
+    without_timers(async {
+        for _ in 0..20 {
+            tokio::select! {
+                written = kv.put("/k", "") => written.expect("put"),
+                _ = refusals.recv() => panic!("another write has gone to that member"),
+            };
+        }
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn a_client_without_a_watch_detects_the_grpc_proxy_after_a_silent_renewal() {
+    let (server, faults) = (Server::plain().await, Faults::default());
+    let proxy = GrpcProxy::start(&server).await;
+    let ours = client([relay::start(proxy.address(), faults.clone()).await.to_string()]).await;
+    let methods = Arc::new(Mutex::new(Vec::new()));
+    let count = |method| methods.lock().expect("no panic").iter().filter(|called| *called == method).count();
+    let recorded = Arc::clone(&methods);
+    faults.add(move |method, _| {
+        recorded.lock().expect("no panic").push(method.to_owned());
+        None
+    });
+    faults.once("LeaseKeepAlive", Action::Ignore);
+    let _lease = ours.lease(Duration::from_secs(9)).await.expect("lease");
+    let has_new_streams = async || (count("LeaseKeepAlive") >= 4).then_some(());
+    eventually(2 * WAIT_TIMEOUT, "each round of renewals has its own stream", has_new_streams).await;
+    assert_eq!(count("MemberList"), 1);
 }
