@@ -1,7 +1,7 @@
 //! Two owners register the same id: the newer registration wins, and the older owner is notified.
 
-use gocore_etcd_core::{DescriptorUpdate, ErrorKind, RegisterOptions, RegistrationState};
-use gocore_etcd_tests::Server;
+use gocore_etcd_core::{Client, DescriptorUpdate, ErrorKind, RegisterOptions, RegistrationState};
+use gocore_etcd_tests::{Server, eventually};
 use tokio::time::timeout;
 
 use crate::fixtures::{
@@ -78,4 +78,35 @@ async fn an_instance_that_is_registered_again_after_a_conflict_is_no_longer_miss
     assert!(client.metrics().contains("missing{kind=\"instance\"} 1"));
     let _again = client.register(billing_descriptor("old:1"), LONG_TTL).await.expect("register");
     assert!(client.metrics().contains("missing{kind=\"instance\"} 0"));
+}
+
+async fn until_status_lists(client: &Client, state: &str) {
+    let is_listed = async || client.status().instances.iter().map(|instance| instance.state).eq([state]).then_some(());
+    eventually(WAIT_TIMEOUT, &format!("the status lists one instance, as {state}"), is_listed).await;
+}
+
+#[tokio::test]
+async fn a_conflict_stays_in_the_status_if_registering_again_fails() {
+    let server = Server::plain().await;
+    let (client, etcd) = (client_of(&server).await, server.client().await);
+    let first = client.register(billing_descriptor("ours:1"), LONG_TTL).await.expect("register");
+    register_elsewhere(&etcd, "theirs:2").await;
+    until_state(&first, RegistrationState::Conflict).await;
+    let exclusive = RegisterOptions { exclusive: true, timeout: None };
+    client.register_with(billing_descriptor("ours:1"), LONG_TTL, exclusive).await.expect_err("the id is taken");
+    until_status_lists(&client, "conflict").await;
+}
+
+#[tokio::test]
+async fn a_paused_registration_is_out_of_the_status_only_while_a_later_one_runs() {
+    let server = Server::plain().await;
+    let client = client_of(&server).await;
+    let usual = client.register(billing_descriptor("usual:1"), LONG_TTL).await.expect("register");
+    usual.pause().await.expect("pause");
+    let stand_in = client.register(billing_descriptor("stand-in:2"), LONG_TTL).await.expect("register");
+    until_status_lists(&client, "registered").await;
+    stand_in.deregister().await.expect("deregister");
+    until_status_lists(&client, "paused").await;
+    usual.resume().await.expect("resume");
+    until_status_lists(&client, "registered").await;
 }
