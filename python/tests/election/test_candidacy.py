@@ -5,6 +5,7 @@ import queue
 import pytest
 
 from gocore_etcd import (
+    Client,
     ClosedError,
     DeadlineExceededError,
     Leading,
@@ -13,6 +14,7 @@ from gocore_etcd import (
     Waiting,
 )
 from support.async_adapter import each_api
+from support.helpers import enable_auth
 
 TTL = 10
 
@@ -108,3 +110,17 @@ def test_a_candidacy_without_references_ends(client, other_client, election_queu
     assert leadership.put(client.key("x"), b"") > 0, "a reference to the leadership keeps it held"
     del leadership
     until(lambda: not election_queue("k"))
+
+
+def test_a_refused_candidacy_warns_once_with_and_without_a_handler(etcd, caplog, until):
+    def warnings_about(name):
+        return [message for message in caplog.messages if name in message and "permission denied" in message]
+
+    enable_auth(etcd.endpoint, "app", "secret", "/go-core/.gocore/")
+    with Client(etcd.endpoint, username="app", password="secret") as client:
+        states = queue.SimpleQueue()
+        with client.candidacy("polled", "me"), client.candidacy("handled", "me", handler=states.put):
+            until(lambda: warnings_about("polled") and warnings_about("handled"))
+        while not isinstance(states.get(timeout=60), Resigned):
+            pass
+    assert [len(warnings_about(name)) for name in ("polled", "handled")] == [1, 1]

@@ -4,8 +4,8 @@ use std::time::Duration;
 
 use etcd_client::Permission;
 use gocore_etcd_core::{CandidacyState, ErrorKind};
-use gocore_etcd_tests::Server;
 use gocore_etcd_tests::fixtures::client_of_user;
+use gocore_etcd_tests::{Log, Server};
 use tokio::time::timeout;
 
 use crate::fixtures::{TTL, WAIT_TIMEOUT, next_leader, until_leading};
@@ -40,4 +40,14 @@ async fn a_missing_permission_is_reported_once_and_the_client_continues_when_it_
         leader = next_leader(&mut observation).await;
     }
     assert_eq!(leader.expect("a leader").token, token);
+}
+
+#[tokio::test]
+async fn a_refused_candidacy_warns_once_although_nobody_reads_its_changes() {
+    let server = Server::with_restricted_user().await;
+    let client = client_of_user(&server).await;
+    let log = Log::capture("gocore_etcd_core::election=debug");
+    let _candidacy = client.candidacy("k", "me", TTL).expect("candidacy");
+    log.until(WAIT_TIMEOUT, &["DEBUG", "a campaign failed", "permission denied"]).await;
+    assert_eq!(log.lines(&["WARN", "campaigning failed", "permission denied"]).len(), 1);
 }
