@@ -3,9 +3,9 @@
 
 use std::time::Duration;
 
-use gocore_etcd_core::{Client, ClientConfig, Descriptor, KvWatch, Lock, Registration, WatchUpdate};
+use gocore_etcd_core::{Client, ClientConfig, Descriptor, ErrorKind, KvWatch, Lock, Registration, WatchUpdate};
 use gocore_etcd_tests::balancer::{Balancer, Setup, round_robin};
-use gocore_etcd_tests::{Cluster, Proxy, Server, eventually, skip_or_fail_in_ci};
+use gocore_etcd_tests::{Cluster, Proxy, Server, ServerOptions, eventually, skip_or_fail_in_ci};
 use tokio::time::{sleep, timeout};
 
 use crate::fixtures::{WAIT_TIMEOUT, client, connect_with};
@@ -55,7 +55,11 @@ impl Holder {
 
 /// Changes a key through `member`, and waits for longer than the TTLs. The holders must have noticed nothing else.
 pub(crate) async fn assert_unharmed(holders: &mut [Holder], member: &Server, fault: &str) {
-    let revision = until_written(member, "/news").await;
+    assert_unharmed_since(holders, until_written(member, "/news").await, fault).await;
+}
+
+/// As [`assert_unharmed`], if the key was changed at `revision`.
+async fn assert_unharmed_since(holders: &mut [Holder], revision: i64, fault: &str) {
     // A fixed sleep, because the test expects that nothing happens.
     sleep(FAULT_DURATION).await;
     let mut problems = Vec::new();
@@ -153,18 +157,43 @@ async fn behind_nginx_and_haproxy_clients_start_and_keep_their_locks_despite_a_l
     const TEST_NAME: &str = "nginx and HAProxy in front of a learner";
     let voter = Server::plain().await;
     let learner = voter.add_learner().await;
+    match holders_behind_each_balancer([&learner, &voter, &voter], 9).await {
+        Ok((_balancers, mut holders)) => assert_unharmed(&mut holders, &voter, "a learner").await,
+        Err(why) => skip_or_fail_in_ci(TEST_NAME, &format!("{why:#}")),
+    }
+}
+
+#[tokio::test]
+#[ignore = "takes long; `cargo xtask test --all` runs it"]
+async fn behind_nginx_and_haproxy_locks_and_instances_survive_a_full_etcd() {
+    const TEST_NAME: &str = "nginx and HAProxy in front of a full etcd";
+    let server = Server::start(ServerOptions::new().quota_backend_bytes(2 << 20)).await;
+    let (_balancers, mut holders) = match holders_behind_each_balancer([&server; 3], 1).await {
+        Ok(started) => started,
+        Err(why) => return skip_or_fail_in_ci(TEST_NAME, &format!("{why:#}")),
+    };
+    let revision = until_written(&server, "/news").await;
+    let kv = client([server.endpoint()]).await.kv();
+    let refusal =
+        eventually(WAIT_TIMEOUT, "etcd is full", async || kv.put("/ballast", vec![0; 200_000]).await.err()).await;
+    assert_eq!(refusal.kind(), ErrorKind::ResourceExhausted, "{refusal}");
+    assert_unharmed_since(&mut holders, revision, "a full etcd").await;
+}
+
+/// Starts each configuration of `examples/proxies`, and `count` holders behind it.
+async fn holders_behind_each_balancer(
+    members: [&Server; 3],
+    count: usize,
+) -> anyhow::Result<(Vec<Balancer>, Vec<Holder>)> {
     let (mut balancers, mut holders) = (Vec::new(), Vec::new());
     // All before the first client, because installing a balancer blocks the runtime that renews the leases.
     for setup in Setup::ALL {
-        match Balancer::start(setup, [&learner, &voter, &voter].map(Server::address)).await {
-            Ok(balancer) => balancers.push((setup, balancer)),
-            Err(why) => return skip_or_fail_in_ci(TEST_NAME, &format!("{why:#}")),
-        }
+        balancers.push(Balancer::start(setup, members.map(Server::address)).await?);
     }
-    for (setup, balancer) in &balancers {
-        for number in 0..9 {
+    for (setup, balancer) in Setup::ALL.iter().zip(&balancers) {
+        for number in 0..count {
             holders.push(Holder::start(format!("{setup:?}-{number}"), ClientConfig::new([balancer.endpoint()])).await);
         }
     }
-    assert_unharmed(&mut holders, &voter, "a learner").await;
+    Ok((balancers, holders))
 }
