@@ -3,6 +3,7 @@
 pub mod exclusion;
 pub mod history;
 pub mod leftovers;
+pub mod logins;
 pub mod periods;
 pub mod staleness;
 pub mod stranded;

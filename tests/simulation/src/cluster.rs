@@ -52,6 +52,8 @@ pub struct Settings {
     pub auth_token_ttl: Option<Duration>,
     /// The user has all permissions below this prefix.
     pub permitted_prefix: &'static str,
+    /// Whether the renewal of a lease needs a valid token, as since etcd 3.4.42, 3.5.28 and 3.6.9.
+    pub renewals_need_token: bool,
 }
 
 impl Default for Settings {
@@ -66,6 +68,7 @@ impl Default for Settings {
             progress_interval,
             auth_token_ttl: None,
             permitted_prefix: "",
+            renewals_need_token: true,
         }
     }
 }
@@ -124,6 +127,8 @@ struct MemberState {
     lag: Duration,
     /// Until when it confirms no new watch, as if the confirmation waited behind the events of others.
     creations_late_until: Option<Instant>,
+    /// Whether it answers writes with "too many requests".
+    refuses_writes: bool,
     tokens: Tokens,
 }
 

@@ -28,6 +28,7 @@ pub(crate) const TOO_MANY_OPERATIONS: RpcError = rpc_error(3, "etcdserver: too m
 pub(crate) const DUPLICATE_KEY: RpcError = rpc_error(3, "etcdserver: duplicate key given in txn request");
 pub(crate) const LEASE_NOT_FOUND: RpcError = rpc_error(5, "etcdserver: requested lease not found");
 pub(crate) const NO_SPACE: RpcError = rpc_error(8, "etcdserver: mvcc: database space exceeded");
+pub(crate) const TOO_MANY_REQUESTS: RpcError = rpc_error(8, "etcdserver: too many requests");
 pub(crate) const LEASE_EXISTS: RpcError = rpc_error(9, "etcdserver: lease already exists");
 pub(crate) const AUTH_NOT_ENABLED: RpcError = rpc_error(9, "etcdserver: authentication is not enabled");
 pub(crate) const NO_USER: RpcError = rpc_error(3, "etcdserver: user name is empty");

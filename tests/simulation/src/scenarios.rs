@@ -21,11 +21,13 @@ mod kv;
 mod late;
 mod links;
 mod lock;
+mod logins;
 mod loss;
 mod lossless;
 mod member;
 mod ordinary;
 mod pages;
+mod paused;
 mod progress;
 mod quiet;
 mod recovery;
@@ -34,6 +36,7 @@ mod services;
 mod shared;
 mod spread;
 mod status;
+mod transient;
 mod watch;
 
 /// A scenario with a name, by which it can be repeated.
@@ -136,6 +139,18 @@ pub const ALL: &[Scenario] = &[
             run(options, Settings { auth_token_ttl, permitted_prefix, ..settings }, ordinary::run)
         },
     },
+    Scenario { name: "paused", run: |options, settings| run(options, settings, paused::run) },
+    Scenario {
+        name: "logins",
+        run: |options, settings| run(options, Settings { auth_token_ttl: Some(TOKEN_TTL), ..settings }, logins::run),
+    },
+    Scenario {
+        name: "transient",
+        run: |options, settings| {
+            let auth_token_ttl = settings.auth_token_ttl.and(Some(TOKEN_TTL));
+            run(options, Settings { members: 3, auth_token_ttl, ..settings }, transient::run)
+        },
+    },
 ];
 
 /// Runs that once failed: the scenario, its seed, and what was wrong. Each test run repeats them. A change of a
@@ -162,6 +177,7 @@ impl Scenario {
         if rng.bool() {
             settings.auth_token_ttl = Some(Duration::from_secs(rng.u64(2..20)));
         }
+        settings.renewals_need_token = rng.bool();
         (self.run)(options, settings)
     }
 }

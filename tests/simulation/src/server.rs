@@ -164,6 +164,9 @@ impl Member {
         keys: Vec<KeyRange>,
         change: impl FnOnce(&mut Store) -> Result<T, RpcError>,
     ) -> Result<(i64, T), RpcError> {
+        if self.cluster.refuses_writes(self.index) {
+            return Err(rpc_error::TOO_MANY_REQUESTS);
+        }
         let caller = self.caller().await?;
         let permitted =
             |store: &mut Store, _| self.cluster.check_permission(caller, &keys).and_then(|()| change(store));
@@ -231,7 +234,9 @@ impl Member {
                 Some(Err(rpc_error)) => break Err(rpc_error),
                 Some(Ok(request)) => request.id,
             };
-            if let Err(rpc_error) = self.caller().await {
+            if self.cluster.settings().renewals_need_token
+                && let Err(rpc_error) = self.caller().await
+            {
                 break Err(rpc_error);
             }
             // Renewals need the leader, but no proposal.

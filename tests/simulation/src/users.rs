@@ -113,6 +113,10 @@ impl Users {
         format!("{NAME}{}.{}", self.restores, self.index)
     }
 
+    pub(crate) fn expire_jwts(&mut self, now: Instant) {
+        self.jwts.values_mut().for_each(|end| *end = now);
+    }
+
     /// Whether the token was issued since the last restore.
     pub(crate) fn is_current(&self, token: &str) -> bool {
         token.starts_with(&format!("{NAME}{}.", self.restores))

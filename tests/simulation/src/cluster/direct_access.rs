@@ -34,6 +34,11 @@ impl Cluster {
         self.commit(|store, _| drop(store.put(&put)));
     }
 
+    pub(crate) fn delete_below(&self, prefix: &str) {
+        let below = PbDeleteRequest { key: prefix.into(), range_end: prefix_end(prefix), prev_kv: false };
+        self.commit(|store, _| store.delete(&below));
+    }
+
     pub(crate) fn delete_all(&self) {
         self.commit(|store, _| store.delete(&PbDeleteRequest { key: vec![0], range_end: vec![0], prev_kv: false }));
     }

@@ -71,6 +71,16 @@ impl Cluster {
         locked(&self.0.members[member].state).lag = lag;
     }
 
+    /// Makes a member refuse writes from now on, as one does that has 5,000 entries to apply.
+    pub(crate) fn refuse_writes(&self, member: usize) {
+        trace!("member {member} refuses writes");
+        locked(&self.0.members[member].state).refuses_writes = true;
+    }
+
+    pub(crate) fn refuses_writes(&self, member: usize) -> bool {
+        locked(&self.0.members[member].state).refuses_writes
+    }
+
     /// Makes a member confirm no new watch for a while.
     pub(crate) fn delay_watch_creations(&self, member: usize, duration: Duration) {
         trace!("member {member} confirms no watch for {duration:.1?}");

@@ -103,6 +103,12 @@ impl Cluster {
         self.change_users();
     }
 
+    /// As [`change_users`](Self::change_users), but JWTs become invalid too.
+    pub(crate) fn revoke_tokens(&self) {
+        locked(&self.0.users).expire_jwts(Instant::now());
+        self.change_users();
+    }
+
     /// An operator changes the permissions of users. This invalidates their tokens, and requests in flight are refused.
     pub(crate) fn change_users(&self) {
         trace!("an operator changes the permissions of the users, which invalidates their tokens");

@@ -9,7 +9,7 @@ use tokio::task::JoinSet;
 use tokio::time::{sleep, timeout};
 
 use crate::balancer::Backend;
-use crate::checks::leftovers;
+use crate::checks::{leftovers, logins};
 use crate::cluster::{Cluster, Settings};
 use crate::store::Store;
 use crate::world::{World, report_violation};
@@ -88,6 +88,7 @@ pub(super) async fn run(world: World) {
     }
     running.shutdown().await;
     world.balancers.set("lb", ours(&[0, 1, 2]));
+    logins::assert_possible(&world, held.iter().map(|(.., client)| client).collect::<Vec<_>>()).await;
     for (.., client) in held {
         client.close().await.unwrap_or_else(|error| trace!("{error}"));
     }

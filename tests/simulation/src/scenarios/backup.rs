@@ -6,6 +6,7 @@ use tokio::task::JoinSet;
 use tokio::time::sleep;
 
 use crate::busy_programs::BusyPrograms;
+use crate::checks::logins;
 use crate::checks::stranded::Stranded;
 use crate::store::Store;
 use crate::world::{World, report_violation};
@@ -29,7 +30,7 @@ pub(super) async fn run(world: World) {
 async fn restore_under_busy_programs(world: &World, bump: i64) -> Result<(), String> {
     let clients = vec![world.client("client0").await, world.client("client1").await, world.client("client2").await];
     let rng = fastrand::Rng::with_seed(random::number(0..usize::MAX) as u64);
-    let mut programs = BusyPrograms::start(clients, TTL, rng).await;
+    let mut programs = BusyPrograms::start(clients.clone(), TTL, rng).await;
     programs.act(random::number(10..50)).await;
     let backup = world.cluster.backup();
     for restores in 1..=random::number(1..3) as i64 {
@@ -42,6 +43,7 @@ async fn restore_under_busy_programs(world: &World, bump: i64) -> Result<(), Str
         sleep(RECOVERY_TIME).await;
         programs.check_owners()?;
     }
+    logins::assert_possible(world, &clients).await;
     programs.check_and_drain(&world.client("reader").await, TTL + RECOVERY_TIME).await
 }
 
@@ -67,4 +69,5 @@ async fn give_up_before_sending(world: &World, bump: i64) {
     drop(calls);
     sleep(2 * RECOVERY_TIME).await;
     stranded.assert_none(world);
+    logins::assert_possible(world, [&alice]).await;
 }

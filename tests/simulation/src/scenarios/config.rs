@@ -7,8 +7,8 @@ use gocore_etcd_core::{Document, ErrorKind};
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, timeout};
 
-use crate::checks::leftovers;
 use crate::checks::timeouts::assert_returns_within;
+use crate::checks::{leftovers, logins};
 use crate::world::{World, report_violation};
 use crate::{faults, random, trace};
 
@@ -95,5 +95,6 @@ async fn read(world: World, name: String, value_count: usize, end: Instant) {
             Err(error) => trace!("{name}: {error}"),
         }
     }
+    logins::assert_possible(&world, [&client]).await;
     client.close().await.ok();
 }

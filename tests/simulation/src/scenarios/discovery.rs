@@ -9,8 +9,8 @@ use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep};
 
 use crate::checks::history::History;
-use crate::checks::leftovers;
 use crate::checks::staleness::{MAX_UNNOTICED_DELAY, Staleness};
+use crate::checks::{leftovers, logins};
 use crate::network::Direction;
 use crate::world::{World, report_violation};
 use crate::{faults, random, trace};
@@ -54,6 +54,7 @@ pub(super) async fn run(world: World) {
     }
     drop(registrations);
     take_over(&world, &server, &history).await;
+    logins::assert_possible(&world, [&server]).await;
     server.close().await.expect("etcd is healthy");
     leftovers::assert_none_after_ttl(&world).await;
 }

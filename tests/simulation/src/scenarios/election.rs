@@ -8,9 +8,9 @@ use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, sleep_until, timeout};
 
 use crate::checks::exclusion::Exclusion;
-use crate::checks::leftovers;
 use crate::checks::stranded::{SETTLING_TIME, Stranded};
 use crate::checks::timeouts::assert_returns_within;
+use crate::checks::{leftovers, logins};
 use crate::world::{World, report_violation};
 use crate::{faults, random, trace};
 
@@ -37,6 +37,7 @@ pub(super) async fn run(world: World) {
     let candidates = running.join_all().await;
     sleep(SETTLING_TIME).await;
     stranded.assert_none(&world);
+    logins::assert_possible(&world, &candidates).await;
     for client in candidates {
         client.close().await.expect("etcd is healthy");
     }

@@ -5,6 +5,7 @@ use std::time::Duration;
 use gocore_etcd_core::{Client, Range, Result};
 use tokio::time::{sleep, timeout};
 
+use crate::checks::logins;
 use crate::random;
 use crate::world::{World, report_violation};
 
@@ -21,12 +22,13 @@ pub(super) async fn run(world: World) {
         0 => while_the_leader_changes(&world, "a grant", client.lease(TTL)).await,
         1 => {
             let _lock = client.lock("job", TTL).await.expect("etcd is healthy");
-            while_the_leader_changes(&world, "closing", client.close()).await;
+            return while_the_leader_changes(&world, "closing", client.close()).await;
         }
         2 => view_at_a_frozen_member(&world, &client).await,
         3 => single_renewal_at_a_frozen_member(&world, &client).await,
         _ => puts_at_a_member_without_a_leader(&world, &client).await,
     }
+    logins::assert_possible(&world, [&client]).await;
 }
 
 /// The old leader never answers the write of `call`.

@@ -6,6 +6,7 @@ use gocore_etcd_core::{Client, Descriptor, Range};
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep};
 
+use crate::checks::logins;
 use crate::world::{World, report_violation};
 use crate::{log, random, trace};
 
@@ -94,6 +95,7 @@ pub(super) async fn run(world: World) {
         report_violation(format!("{PROGRAMS} programs have sent {logins} logins"));
     }
     assert_normal_load(PROGRAMS).await;
+    logins::assert_possible(&world, &clients).await;
 }
 
 /// Checks that clients send no more than a heartbeat in 3 s and a few reads each.

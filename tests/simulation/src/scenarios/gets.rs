@@ -6,6 +6,7 @@ use gocore_etcd_core::Client;
 use tokio::task::{JoinSet, yield_now};
 use tokio::time::{Instant, sleep};
 
+use crate::checks::logins;
 use crate::checks::timeouts::assert_returns_within;
 use crate::world::{World, report_violation};
 use crate::{faults, random, trace};
@@ -37,6 +38,7 @@ pub(super) async fn run(world: World) {
     let clients = ["reader".to_owned()];
     tokio::join!(reading, faults::inject(&world, &clients, fault_duration));
     running.join_all().await;
+    logins::assert_possible(&world, [&client]).await;
     assert_returns_within(Duration::from_secs(6), "close", client.close()).await.ok();
 }
 

@@ -8,8 +8,8 @@ use gocore_etcd_core::{Client, ErrorKind, Lock};
 use tokio::time::{Instant, sleep, timeout};
 
 use crate::checks::exclusion::Exclusion;
-use crate::checks::leftovers;
 use crate::checks::timeouts::assert_returns_within;
+use crate::checks::{leftovers, logins};
 use crate::world::{World, report_violation};
 use crate::{machine, random, trace};
 
@@ -90,6 +90,7 @@ pub(super) async fn run(world: World) {
     if !alices_own_lock.is_held() {
         report_violation(format!("a lock was lost, but nothing was wrong: {:?}", alices_own_lock.loss_reason()));
     }
+    logins::assert_possible(&world, clients.iter().map(|(client, _)| client).collect::<Vec<_>>()).await;
     for (client, _) in &clients {
         assert_returns_within(OP_TIMEOUT, "close", client.close()).await.expect("etcd is healthy");
     }

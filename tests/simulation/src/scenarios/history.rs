@@ -10,8 +10,8 @@ use gocore_etcd_core::{Document, EtcdSource, Result};
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep};
 
-use crate::checks::leftovers;
 use crate::checks::timeouts::assert_returns_within;
+use crate::checks::{leftovers, logins};
 use crate::world::{World, report_violation};
 use crate::{faults, random, trace};
 
@@ -79,6 +79,7 @@ async fn save(world: World, name: String, (value_count, padding): (usize, usize)
         trace!("{message}: {:?}", saved.as_ref().map_err(ToString::to_string));
         confirmed.extend(saved.ok().flatten().map(|revision| (revision, message)));
     }
+    logins::assert_possible(&world, [&client]).await;
     assert_returns_within(Duration::from_secs(6), "close", client.close()).await.ok();
     confirmed
 }

@@ -7,7 +7,7 @@ use gocore_etcd_core::Leadership;
 use tokio::time::{Instant, sleep, sleep_until, timeout};
 
 use crate::checks::exclusion::Exclusion;
-use crate::checks::leftovers;
+use crate::checks::{leftovers, logins};
 use crate::network::Direction;
 use crate::world::{World, report_violation};
 use crate::{random, trace};
@@ -59,6 +59,7 @@ pub(super) async fn run(world: World) {
         report_violation(format!("only bob wants x, but he does not get it: {locked:?}"));
     }
     drop((session_keeper, locked));
+    logins::assert_possible(&world, [&alice, &bob]).await;
     let _ = tokio::join!(alice.close(), bob.close());
     leftovers::assert_none_after_ttl(&world).await;
 }

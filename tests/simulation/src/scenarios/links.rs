@@ -6,6 +6,7 @@ use gocore_etcd_core::{Client, ClientConfig, Range, WatchUpdate};
 use tokio::time::{sleep, timeout};
 
 use super::fleet::assert_normal_load;
+use crate::checks::logins;
 use crate::network::Direction;
 use crate::random;
 use crate::world::{World, report_violation};
@@ -41,6 +42,7 @@ pub(super) async fn run(world: World) {
     }
     sleep(FAULT_DURATION + Duration::from_secs(20)).await;
     assert_normal_load(1).await;
+    logins::assert_possible(&world, [&client]).await;
 }
 
 async fn long_round_trips(world: &World, client: &Client) {

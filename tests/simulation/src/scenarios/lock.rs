@@ -8,9 +8,9 @@ use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, timeout};
 
 use crate::checks::exclusion::{Exclusion, Sharing};
-use crate::checks::leftovers;
 use crate::checks::stranded::{SETTLING_TIME, Stranded};
 use crate::checks::timeouts::assert_returns_within;
+use crate::checks::{leftovers, logins};
 use crate::world::{World, report_violation};
 use crate::{faults, random, trace};
 
@@ -66,10 +66,11 @@ where
         running.spawn(world.process(name).run(competing));
     }
     faults::inject(world, &clients, fault_duration).await;
-    let open_clients = running.join_all().await;
+    let open_clients: Vec<_> = running.join_all().await.into_iter().flatten().collect();
     sleep(SETTLING_TIME).await;
     stranded.assert_none(world);
-    for client in open_clients.into_iter().flatten() {
+    logins::assert_possible(world, &open_clients).await;
+    for client in open_clients {
         client.close().await.expect("etcd is healthy");
     }
     let final_client = world.client("last").await;

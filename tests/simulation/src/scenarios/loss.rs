@@ -7,7 +7,7 @@ use gocore_etcd_core::Client;
 use tokio::time::sleep;
 
 use crate::checks::exclusion::Exclusion;
-use crate::checks::leftovers;
+use crate::checks::{leftovers, logins};
 use crate::faults::suspend;
 use crate::world::{World, report_violation};
 use crate::{random, trace};
@@ -63,6 +63,7 @@ pub(super) async fn run(world: World) {
     exclusion.record_owner("bob", &Arc::new(next));
     drop(alices_lock);
     sleep(ttl).await;
+    logins::assert_possible(&world, [&alice, &bob]).await;
     // Errors only say that etcd was unavailable.
     let _ = tokio::join!(alice.close(), bob.close());
     leftovers::assert_none_after_ttl(&world).await;

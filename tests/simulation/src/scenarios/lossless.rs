@@ -5,6 +5,7 @@ use tokio::time::{Instant, sleep, timeout_at};
 
 use super::watch::{CATCH_UP_TIME, PREFIX, reconnect, with_watchers};
 use crate::checks::history::{History, WatchCheck};
+use crate::checks::logins;
 use crate::world::{World, report_violation};
 use crate::{random, trace};
 
@@ -44,5 +45,6 @@ async fn consume(world: World, process: String, name: String, history: History, 
         }
     }
     watch_check.assert_all_reported();
+    logins::assert_possible(&world, [&client]).await;
     client.close().await.ok();
 }

@@ -7,7 +7,7 @@ use tokio::sync::watch;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, timeout};
 
-use crate::checks::leftovers;
+use crate::checks::{leftovers, logins};
 use crate::network::Direction;
 use crate::world::{World, report_violation};
 use crate::{random, trace};
@@ -69,6 +69,7 @@ pub(super) async fn run(world: World) {
         report_violation(format!("a lock was lost, although two members were healthy: {:?}", lock.loss_reason()));
     }
     running.shutdown().await;
+    logins::assert_possible(&world, [&calling_client, &renewing_client, &watching_client]).await;
     drop(lock);
     let _ = tokio::join!(calling_client.close(), renewing_client.close(), watching_client.close());
     // Members that were frozen may still execute a write that they have received.

@@ -6,7 +6,7 @@ use gocore_etcd_core::{ErrorKind, Range, WatchUpdate};
 use tokio::time::sleep;
 
 use crate::checks::history::{History, WatchCheck};
-use crate::checks::leftovers;
+use crate::checks::{leftovers, logins};
 use crate::world::{World, report_violation};
 use crate::{random, trace};
 
@@ -60,6 +60,7 @@ pub(super) async fn run(world: World) {
         () = reading => {}
         () = changing => {}
     }
+    logins::assert_possible(&world, [&client]).await;
     client.close().await.expect("etcd is healthy");
     world.cluster.delete_all();
     leftovers::assert_none(&world);

@@ -8,6 +8,7 @@ use tokio::time::{sleep, timeout};
 
 use super::watch::{PREFIX, reconnect};
 use crate::checks::history::{History, WatchCheck};
+use crate::checks::logins;
 use crate::random;
 use crate::world::{World, report_violation};
 
@@ -63,5 +64,6 @@ pub(super) async fn run(world: World) {
         () = watching => {}
         () = keeping_busy => {}
     }
+    logins::assert_possible(&world, [&client]).await;
     client.close().await.ok();
 }

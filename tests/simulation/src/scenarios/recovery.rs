@@ -8,7 +8,7 @@ use gocore_etcd_core::config::Manager;
 use gocore_etcd_core::{Client, Descriptor, ErrorKind, KvView, Publication, Range, Registration, Result, ServiceView};
 use tokio::time::{Instant, sleep, timeout};
 
-use crate::checks::leftovers;
+use crate::checks::{leftovers, logins};
 use crate::cluster::Cluster;
 use crate::users::Denial;
 use crate::world::{World, report_violation};
@@ -46,6 +46,7 @@ pub(super) async fn run(world: World) {
     if of_old != of_new {
         report_violation(format!("after the faults, the programs differ:\nold: {of_old:?}\nnew: {of_new:?}"));
     }
+    logins::assert_possible(&world, [&old.client]).await;
     for program in [old, new] {
         program.manager.stop_watch();
         program.client.close().await.expect("etcd is healthy");

@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use tokio::time::sleep;
 
+use crate::checks::logins;
 use crate::random;
 use crate::world::{World, report_violation};
 
@@ -26,6 +27,7 @@ pub(super) async fn run(world: World) {
     if !lock.is_held() {
         report_violation(format!("a lock was lost in a restore that has kept it: {:?}", lock.loss_reason()));
     }
+    logins::assert_possible(&world, [&client]).await;
     if let Err(error) = client.close().await {
         report_violation(format!("the client cannot close after a restore: {error}"));
     }

@@ -6,7 +6,7 @@ use gocore_etcd_core::{Client, Descriptor};
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, timeout};
 
-use crate::checks::leftovers;
+use crate::checks::{leftovers, logins};
 use crate::world::{World, report_violation};
 use crate::{log, random, trace};
 
@@ -87,6 +87,7 @@ pub(super) async fn run(world: World) {
         report_violation(format!("{instances} instances needed {requests} requests to deregister"));
     }
     take_locks(&world, &client, instances).await;
+    logins::assert_possible(&world, [&client]).await;
     client.close().await.expect("etcd is healthy");
     leftovers::assert_none_after_ttl(&world).await;
 }

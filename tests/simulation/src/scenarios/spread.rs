@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use tokio::time::sleep;
 
+use crate::checks::logins;
 use crate::random;
 use crate::world::{World, report_violation};
 
@@ -36,4 +37,5 @@ pub(super) async fn run(world: World) {
             report_violation(format!("{name} had connections to the members {before:?}, and now to {now:?}"));
         }
     }
+    logins::assert_possible(&world, &clients).await;
 }

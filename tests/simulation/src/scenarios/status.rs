@@ -6,8 +6,8 @@ use gocore_etcd_core::{Client, Range};
 use tokio::time::{Instant, sleep};
 
 use crate::checks::history::{History, WatchCheck};
-use crate::checks::leftovers;
 use crate::checks::staleness::{Staleness, TRANSIT_TIME};
+use crate::checks::{leftovers, logins};
 use crate::network::Direction;
 use crate::world::{World, report_violation};
 use crate::{random, trace};
@@ -64,6 +64,7 @@ pub(super) async fn run(world: World) {
         () = watching => {}
     }
     watch_check.assert_all_reported();
+    logins::assert_possible(&world, [&watcher, &idle]).await;
     for client in [watcher, idle] {
         client.close().await.expect("etcd is healthy");
         if client.status().connected {

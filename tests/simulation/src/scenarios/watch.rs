@@ -8,8 +8,8 @@ use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, sleep_until};
 
 use crate::checks::history::{History, WatchCheck};
-use crate::checks::leftovers;
 use crate::checks::staleness::{MAX_UNNOTICED_DELAY, Staleness};
+use crate::checks::{leftovers, logins};
 use crate::world::{World, report_violation};
 use crate::{faults, random, trace};
 
@@ -92,5 +92,6 @@ async fn observe(world: World, process: String, name: String, history: History, 
         }
     }
     watch_check.assert_all_reported();
+    logins::assert_possible(&world, [&client]).await;
     client.close().await.ok();
 }
