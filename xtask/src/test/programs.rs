@@ -3,6 +3,7 @@
 use std::io::{self, BufRead, BufReader};
 use std::path::Path;
 use std::process::{Command, ExitStatus};
+use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, PoisonError, mpsc};
 use std::thread;
 use std::time::{Duration, Instant};
@@ -75,11 +76,19 @@ pub(super) fn all(
     programs.push((DOCTESTS.to_owned(), test(DOCTESTS)));
     let built = DevBuild::from_cargo()?;
     let result = Mutex::new((Ok(()), results));
+    let (total, next_number) = (programs.len(), AtomicUsize::new(1));
+    println!("running {total} test programs, {at_a_time} at a time; the first ones take several minutes");
     schedule(programs, at_a_time, |name, command| {
         let mut command = with_env(command);
         command.envs(built.variables());
         // Several packages have a `--lib`.
         let dir = command.get_current_dir().and_then(Path::file_name).filter(|_| name == "--lib");
+        {
+            // Not in the middle of another program's output.
+            let _printing = result.lock().unwrap_or_else(PoisonError::into_inner);
+            let package = dir.map(|dir| format!(" of {}", dir.display())).unwrap_or_default();
+            println!("[{}/{total}] starting {name}{package}", next_number.fetch_add(1, Ordering::Relaxed));
+        }
         let dir = dir.map(|dir| format!("{}, ", dir.display())).unwrap_or_default();
         let started = Instant::now();
         let mut outcome = run(command, |_| {});
