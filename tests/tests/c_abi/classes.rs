@@ -2,6 +2,7 @@
 
 use std::collections::HashSet;
 use std::fs;
+use std::path::Path;
 
 use gocore_etcd_tests::needs;
 use gocore_etcd_tests::needs::Need;
@@ -199,15 +200,31 @@ fn calls_work_on_const_objects_and_with_an_error_after_the_required_arguments() 
     });
 }
 
+/// Writes an empty file for each system header that the parts include, except those whose presence they test.
+fn write_empty_standard_headers(dir: &Path) {
+    let texts: String = parts().iter().map(|part| read(part)).collect();
+    let names = texts.lines().filter_map(|line| line.strip_prefix("#include <")?.strip_suffix('>'));
+    for name in names.filter(|name| !name.starts_with("fmt/") && *name != "format") {
+        let path = dir.join(name);
+        fs::create_dir_all(path.parent().expect("a directory")).expect("created");
+        fs::write(path, "").expect("written");
+    }
+}
+
 #[test]
 fn an_older_standard_than_cplusplus_17_gets_one_error() {
     needs!(Cplusplus);
     check_unless_cached("older", file!(), || {
         let dir = tempfile::tempdir().expect("a directory");
         let source = dir.path().join("old.cpp");
+        write_empty_standard_headers(dir.path());
         for header in [parts(), vec!["gocore_etcd.hpp".to_owned()]].concat() {
             fs::write(&source, format!("#include <{header}>\n")).expect("written");
             let mut command = compiler("g++", "c++14");
+            // Parsing the standard library takes most of the time, so only the header with all parts gets the real one.
+            if header != "gocore_etcd.hpp" {
+                command.arg("-I").arg(dir.path());
+            }
             let output =
                 command.arg("-fsyntax-only").arg(&source).env("LC_ALL", "C").output().expect("the compiler runs");
             let printed = String::from_utf8_lossy(&output.stderr);
