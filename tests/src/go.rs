@@ -10,6 +10,11 @@ use crate::build_cache::build_if_changed;
 
 const SOURCES: &str = "tests/interop/go";
 
+/// How everything is built with Go. With different flags, each build would compile the standard library again.
+pub(crate) const BUILD_ARGS: [&str; 3] = ["build", "-trimpath", "-gcflags=all=-dwarf=false"];
+/// Without cgo no C compiler is needed. Fewer garbage collections make the compiler faster.
+pub(crate) const BUILD_ENV: [(&str, &str); 2] = [("CGO_ENABLED", "0"), ("GOGC", "400")];
+
 /// Why the modules of the agent cannot be downloaded. None if they are there.
 pub(crate) fn missing_modules() -> Option<String> {
     // Fast if the modules are already downloaded.
@@ -26,14 +31,14 @@ pub fn agent() -> Result<PathBuf> {
     let program = target().join("go/agent");
     build_if_changed(&program, &[SOURCES], "", || {
         eprintln!("gocore_etcd: building the program on the Go package ...");
-        go(&["build", "-trimpath", "-o", &utf8_path(&program)?, "."])
+        go(&[BUILD_ARGS, ["-o", &utf8_path(&program)?, "."]].concat())
     })?;
     Ok(program)
 }
 
 fn go(args: &[&str]) -> Result<()> {
     let mut go = Command::new("go");
-    go.current_dir(workspace().join(SOURCES)).args(args).env("CGO_ENABLED", "0").env_remove("GOFLAGS");
+    go.current_dir(workspace().join(SOURCES)).args(args).envs(BUILD_ENV).env_remove("GOFLAGS");
     let output = go.output().context("go")?;
     if output.status.success() {
         return Ok(());

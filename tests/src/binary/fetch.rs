@@ -68,9 +68,9 @@ pub(super) fn build_tool_with_go(machine: &Machine, name: &str) -> Result<PathBu
 fn go_build(machine: &Machine, module: &str, binary: &Path) -> Result<Command, String> {
     let mut build = Command::new(machine.in_path("go").ok_or("there is no `go` on PATH")?);
     build.current_dir(super::workspace().join(module));
-    // Without cgo no C compiler is needed. Without symbols linking is faster and the file is a third smaller.
-    build.env("CGO_ENABLED", "0").env_remove("GOFLAGS");
-    build.args(["build", "-trimpath", "-ldflags=-s -w", "-o"]).arg(binary);
+    build.envs(crate::go::BUILD_ENV).env_remove("GOFLAGS");
+    // Without symbols linking is faster and the file is a third smaller.
+    build.args(crate::go::BUILD_ARGS).args(["-ldflags=-s -w", "-o"]).arg(binary);
     Ok(build)
 }
 
