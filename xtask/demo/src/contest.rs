@@ -62,7 +62,7 @@ pub(crate) const LOCK: Contest = Contest {
     },
     phrases: Phrases { holds: "holds the lock", releases: "unlocks", held_thing: "its lock" },
     promises: Promises {
-        expiry: "a killed owner's lock is free after its TTL",
+        expiry: "a killed owner's lock ends with its lease",
         loss: "a loss is reported before the next one owns it",
         order: "the lock is given in order of arrival",
         tokens: "each owner's fencing token is higher",
@@ -86,7 +86,7 @@ pub(crate) const ELECTION: Contest = Contest {
     },
     phrases: Phrases { holds: "leads", releases: "resigns", held_thing: "its leadership" },
     promises: Promises {
-        expiry: "a killed leader is replaced after its TTL",
+        expiry: "a killed leader is replaced when its lease ends",
         loss: "a loss is reported before the next one leads",
         order: "candidates lead in order of arrival",
         tokens: "each leader's fencing token is higher",

@@ -87,7 +87,7 @@ impl Services<'_> {
         self.output.at(killed, Actor::Worker(KILLED)).print("killed by SIGKILL");
         let took = self.watcher_sees("removed", KILLED).await?.saturating_sub(killed);
         let observed = format!("after {:.2} s, with a TTL of {} s", took.as_secs_f64(), SHORT_TTL.as_secs());
-        self.verdict.add("a killed instance is gone after its TTL", took <= SHORT_TTL + EXPIRY_MARGIN, observed);
+        self.verdict.add("a killed instance is gone when its lease ends", took <= SHORT_TTL + EXPIRY_MARGIN, observed);
 
         let asked = boottime();
         self.workers.worker(DEREGISTERS).send(json!({"do": "deregister"}))?;
