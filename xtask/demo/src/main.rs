@@ -33,7 +33,6 @@ use std::process::ExitCode;
 use anyhow::{Result, anyhow, bail};
 use clap::Parser;
 use gocore_etcd_release::dev_build::DevBuild;
-use gocore_etcd_tests::Etcd;
 use gocore_etcd_tests::agents::Programs;
 use tokio::runtime::Builder;
 use tokio::signal::unix::{Signal, SignalKind, signal};
@@ -58,11 +57,8 @@ fn run(options: &Options) -> Result<()> {
     if options.setup {
         return setup::run();
     }
-    if options.endpoints.is_empty() {
-        // Download etcd before listening for signals, because it may take long and Ctrl-C must still interrupt it.
-        Etcd::locate()?;
-    }
-    let programs = build::programs()?;
+    // Download etcd before listening for signals, because it may take long and Ctrl-C must still interrupt it.
+    let programs = if options.endpoints.is_empty() { build::etcd_and_programs()?.1 } else { build::programs()? };
     let runtime = Builder::new_current_thread().enable_all().build()?;
     runtime.block_on(demonstrate(options, programs, &DevBuild::get()?.cli))
 }

@@ -4,7 +4,6 @@ use std::env;
 use std::process::Command;
 
 use anyhow::{Context, Result};
-use gocore_etcd_tests::Etcd;
 
 use crate::build;
 
@@ -12,8 +11,8 @@ pub(crate) fn run() -> Result<()> {
     println!("{}", version("rustc")?);
     // PROTOC is set by .cargo/config.toml. It works, because this program was built with it.
     println!("protoc: {}", version(&env::var("PROTOC").unwrap_or_else(|_| "protoc".into()))?);
-    println!("{}", Etcd::locate()?);
-    let programs = build::programs()?;
+    let (etcd, programs) = build::etcd_and_programs()?;
+    println!("{etcd}");
     let languages: Vec<_> = programs.available.iter().map(|program| program.language.name()).collect();
     println!("languages: {}", languages.join(", "));
     if !programs.missing.is_empty() {

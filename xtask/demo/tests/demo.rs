@@ -164,7 +164,11 @@ async fn ctrl_c_while_an_etcd_is_built_ends_the_demo() {
     let (build_marker, download_marker) = (dir.path().join("builds"), dir.path().join("downloads"));
     for (name, text) in [
         ("go", format!("#!/bin/sh\n: >'{}'\nexec sleep 300\n", build_marker.display())),
-        ("python3", format!("#!/bin/sh\n: >'{}'\n", download_marker.display())),
+        // The agents are built meanwhile, and call Python too. The download begins with these arguments.
+        (
+            "python3",
+            format!("#!/bin/sh\necho \"$*\" | grep -q 'pip --version' && : >'{}'\n", download_marker.display()),
+        ),
     ] {
         fs::write(dir.path().join(name), text).expect("written");
         fs::set_permissions(dir.path().join(name), fs::Permissions::from_mode(0o755)).expect("set");
