@@ -89,6 +89,15 @@ jobs:
       - run: cargo install --locked cargo-deny@0.19.0
       - run: cargo deny --workspace --locked check advisories licenses
 
+  lowest-versions:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 30
+    steps:
+      - uses: actions/checkout@v6
+      - uses: ./.github/actions/setup
+      - run: rustup toolchain install nightly --profile minimal --no-self-update
+      - run: tools/check-lowest-versions
+
   newest-rust:
     runs-on: ubuntu-24.04
     timeout-minutes: 90
