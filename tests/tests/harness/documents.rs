@@ -115,7 +115,8 @@ fn the_page_on_errors_has_every_kind_once() {
 
 #[test]
 fn the_manual_stays_short() {
-    let words = |page: &Path| prose(page).split_whitespace().count();
+    let words =
+        |page: &Path| prose(page).split_whitespace().filter(|word| word.contains(char::is_alphanumeric)).count();
     let manual: usize = documents::all().iter().filter(|page| page.starts_with("docs")).map(|page| words(page)).sum();
-    assert!(manual <= 32_500, "docs/ has {manual} words of prose: move corner cases to the API documentation");
+    assert!(manual <= 30_000, "docs/ has {manual} words of prose: move corner cases to the API documentation");
 }
