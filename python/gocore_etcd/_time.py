@@ -33,7 +33,10 @@ Seconds: TypeAlias = float | timedelta
 """A duration: seconds, or a timedelta."""
 
 Timeout: TypeAlias = float | timedelta | Default | None
-"""How long a call may take: seconds or a timedelta. None means forever, 0 a single attempt, DEFAULT the call's own."""
+"""How long a call may take: seconds or a timedelta. None means forever, 0 a single attempt, DEFAULT the call's own.
+
+A single attempt still waits for etcd for up to the client's ``request_timeout``.
+"""
 
 
 def nanoseconds(op: str, argument: str, value: Seconds) -> int:

@@ -252,8 +252,7 @@ impl Error {
         self.0.op
     }
 
-    /// The key that the error is about, if there is one. Bytes that are not UTF-8 are replaced, and control characters
-    /// are escaped.
+    /// The key as the message shows it, if there is one: escaped, and shortened to 200 characters.
     pub fn key(&self) -> Option<&str> {
         self.0.key.as_deref()
     }

@@ -108,7 +108,8 @@ pub extern "C" fn gocore_etcd_error_status(error: *const gocore_etcd_error) -> g
     read_handle_or(error, Status::GOCORE_ETCD_STATUS_OK, |error| error.error.kind().into())
 }
 
-/// A human-readable message, with the operation, the kind, the key and the cause. It never contains secrets.
+/// A human-readable message, with the operation, the kind, the key and the cause. It contains no secrets, except that
+/// your validator's own message is quoted as it is.
 ///
 /// Ownership: a UTF-8 string that lives as long as `error`; NULL if `error` is NULL. Threads: any. Errors: none. Since
 /// 0.1.
