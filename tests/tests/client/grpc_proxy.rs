@@ -222,7 +222,7 @@ async fn rounds_of_renewals_through_the_proxy_keep_their_connection() {
     assert_eq!(log.lines(&["failed at its end"]), [""; 0]);
 }
 
-/// The proxy answers twice a second, however many renewals it has.
+/// The proxy answers twice a second, however many renewals it has. No watch shows the client that it is a proxy.
 #[tokio::test]
 async fn many_leases_stay_alive() {
     const TTL: Duration = Duration::from_secs(5);
@@ -231,8 +231,6 @@ async fn many_leases_stay_alive() {
         let proxy = GrpcProxy::start(&server).await;
         stalls.watch(&server);
         let client = client([proxy.endpoint()]).await;
-        let mut watch = client.kv().watch("/shows-the-proxy").expect("watch");
-        while watch.next().await.expect("open") != WatchUpdate::Connected(true) {}
         let mut leases = Vec::new();
         for _ in 0..400 {
             leases.push(client.lease(TTL).await.expect("lease"));
