@@ -38,7 +38,7 @@ async fn a_paused_first_lease_blocks_no_other() {
     let client = connect_with(as_user([server.endpoint()], &auth).lazy(true)).await;
     let mut paused = Box::pin(client.lease(TTL));
     assert!(paused.as_mut().now_or_never().is_none());
-    timeout(WAIT_TIMEOUT, client.lease(TTL)).await.expect("in time").expect("lease");
+    assert!(timeout(WAIT_TIMEOUT, client.lease(TTL)).await.expect("in time").expect("lease").is_alive());
 }
 
 #[tokio::test]
@@ -52,7 +52,7 @@ async fn a_burst_of_paused_locks_blocks_no_other_and_continues_afterwards() {
         for lock in &mut paused {
             assert!(lock.now_or_never().is_none());
         }
-        client.lock("index", TTL).await.expect("nobody holds it");
+        assert!(client.lock("index", TTL).await.expect("nobody holds it").is_held());
         for lock in paused {
             assert!(lock.await.expect("lock").is_held());
         }
