@@ -21,7 +21,7 @@
 //! preamble, and only `args` and `out` dereference them. Marking each function `unsafe` would add no information, and
 //! no Rust code calls them.
 
-#![cfg_attr(not(test), deny(clippy::disallowed_methods))]
+#![cfg_attr(not(test), deny(clippy::disallowed_methods, clippy::disallowed_types))]
 // The types are named as in C.
 #![allow(non_camel_case_types)]
 

@@ -4,6 +4,8 @@
 //! shutdown also waits for it, however long a name server or a network file system hangs. So `clippy.toml` forbids it,
 //! and everything that uses it.
 
+#![expect(clippy::disallowed_types, reason = "a caller waits only while 512 threads are busy")]
+
 use std::net::{SocketAddr, ToSocketAddrs};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;

@@ -1,5 +1,7 @@
 //! A leadership: whether it is still held, proclaiming, guarded writes and resigning.
 
+#![expect(clippy::disallowed_types, reason = "only the proclamations of one leader wait for each other")]
+
 use std::fmt;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
