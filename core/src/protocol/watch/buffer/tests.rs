@@ -99,6 +99,19 @@ fn only_a_change_of_the_connection_state_is_reported() {
     assert_eq!(buffer.queue.lock().expect("not poisoned").take(), Some(BufferItem::Connected(true)));
 }
 
+#[tokio::test]
+async fn the_watch_of_a_view_pauses_only_if_the_buffer_was_full_before_a_message() {
+    let target = Target::new(Range::key("k"), false, Delivery::Batches, Staleness::new(false), WatchMetrics::default());
+    let buffer = Buffer::new(None, Arc::new(target));
+    let large = |revision| vec![Change::delete(vec![0; MAX_BYTES + 1], revision)];
+    assert!(buffer.push(vec![change(0, 1)]).is_continue());
+    assert!(buffer.push(large(2)).is_continue());
+    assert!(matches!(buffer.take().await, BufferItem::Events { revision: 2, .. }));
+    assert!(buffer.push(large(3)).is_continue());
+    assert!(buffer.push(vec![change(0, 4)]).is_break());
+    assert!(matches!(buffer.take().await, BufferItem::Events { revision: 4, changes, .. } if changes.len() == 2));
+}
+
 proptest! {
     /// However slow the consumer is, it gets the newest state of every key, or a request to read a snapshot.
     #[test]
