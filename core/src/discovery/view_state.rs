@@ -37,13 +37,11 @@ pub(super) struct ViewUpdater {
     /// Decides whether the last instances are still shown when etcd has none any more.
     last: LastInstances,
     state: ViewState,
-    /// Whether the instances have changed since they were last copied to the state.
-    changed: bool,
 }
 
 impl ViewUpdater {
     pub(super) fn new(tracker: InstanceTracker, last: LastInstances) -> Self {
-        Self { tracker, last, state: ViewState::default(), changed: false }
+        Self { tracker, last, state: ViewState::default() }
     }
 
     pub(super) fn state(&self) -> ViewState {
@@ -52,11 +50,10 @@ impl ViewUpdater {
 
     /// Applies an update or an error of the watch.
     pub(super) fn update(&mut self, update: Result<Update>, now: SuspendAwareInstant) {
-        let is_consistent = self.state.progress.record(&update);
-        if let Ok(update) = update {
-            self.changed |= !self.tracker.update(update).is_empty();
-        }
-        if is_consistent && (std::mem::take(&mut self.changed) || self.state.progress.version == 0) {
+        self.state.progress.record(&update);
+        let Ok(update @ (Update::Events { .. } | Update::Resync(_))) = update else { return };
+        let has_changed = !self.tracker.update(update).is_empty();
+        if has_changed || self.state.progress.version == 0 {
             self.refresh_instances(now);
         }
     }

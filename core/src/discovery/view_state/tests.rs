@@ -18,39 +18,19 @@ fn instance(id: &str, revision: i64) -> KeyValue {
     KeyValue { key, value, create_revision: revision, mod_revision: revision, version: 1, lease: 0 }
 }
 
-/// `is_consistent`: whether the changes so far add up to a state that really existed in etcd.
-fn events(change: Change, is_consistent: bool) -> Result<Update> {
-    Ok(Update::Events { revision: change.revision(), changes: vec![change], coalesced: !is_consistent, is_consistent })
-}
-
-fn ids(updater: &ViewUpdater) -> Vec<String> {
-    updater.state().instances.iter().map(|instance| instance.id.clone()).collect()
-}
-
-#[test]
-fn a_view_shows_only_lists_that_existed() {
-    let mut updater = updater();
-    let kvs = vec![instance("old", 4)];
-    updater.update(Ok(Update::Resync(Snapshot { revision: 5, kvs })), at(2));
-    let gone = instance("old", 4).key;
-    updater.update(events(Change::delete(gone, 6), false), at(3));
-    assert_eq!(
-        (ids(&updater), updater.state().progress.revision),
-        (vec!["old".to_owned()], 5),
-        "the view keeps `old`, because an empty list may never have existed in etcd"
-    );
-    updater.update(events(Change::put(instance("new", 9)), true), at(4));
-    assert_eq!((ids(&updater), updater.state().progress.revision), (vec!["new".to_owned()], 9));
+fn events(change: Change) -> Result<Update> {
+    Ok(Update::Events { revision: change.revision(), changes: vec![change], coalesced: false, is_consistent: true })
 }
 
 #[test]
 fn the_version_increases_at_the_first_read_and_when_the_instances_change() {
     let mut updater = updater();
+    updater.update(Ok(Update::Connected(false)), at(1));
     assert_eq!(updater.state().progress.version, 0);
     updater.update(Ok(Update::Resync(Snapshot { revision: 5, kvs: Vec::new() })), at(2));
     assert_eq!(updater.state().progress.version, 1);
-    updater.update(events(Change::put(instance("b/c", 6)), true), at(2));
-    updater.update(events(Change::put(instance("b/c", 7)), true), at(2));
+    updater.update(events(Change::put(instance("b/c", 6))), at(2));
+    updater.update(events(Change::put(instance("b/c", 7))), at(2));
     assert_eq!((updater.state().progress.version, updater.state().progress.revision), (2, 7));
 }
 

@@ -34,17 +34,14 @@ pub(super) struct KeyMapUpdater {
     snapshot: Option<Keys>,
     /// The newest state of each key that has changed and is not shown yet; None if it was deleted.
     pending: BTreeMap<Vec<u8>, Option<Arc<KeyValue>>>,
-    /// Whether the changes so far add up to a state that really existed in etcd, see [`Progress::record`].
-    is_consistent: bool,
 }
 
 impl KeyMapUpdater {
     /// Takes an update or an error of the watch. [`KeyMapUpdater::apply`] must follow.
     pub(super) fn update(&mut self, update: Result<Update>) {
-        self.is_consistent = self.progress.record(&update);
+        self.progress.record(&update);
         match update {
             Ok(Update::Resync(snapshot)) => {
-                self.pending.clear();
                 self.snapshot = Some(snapshot.kvs.into_iter().map(|kv| (kv.key.clone(), Arc::new(kv))).collect());
             }
             Ok(Update::Events { changes, .. }) => self.pending.extend(changes.into_iter().map(|change| match change {
@@ -55,21 +52,20 @@ impl KeyMapUpdater {
         }
     }
 
-    /// Publishes the pending changes if they form a consistent state.
+    /// Publishes the snapshot or the pending changes.
     pub(super) fn apply(&mut self, map: &mut KeyMap) {
-        if self.is_consistent {
-            let is_same = self.progress.version > 0 && self.snapshot.as_ref() == Some(&map.keys);
-            self.progress.version += u64::from(!is_same);
-            if let Some(keys) = self.snapshot.take() {
-                map.keys = keys;
-            }
-            for (key, newest) in std::mem::take(&mut self.pending) {
-                match newest {
-                    Some(kv) => map.keys.insert(key, kv),
-                    None => map.keys.remove(&key),
-                };
-            }
+        let mut has_changed = !self.pending.is_empty();
+        if let Some(keys) = self.snapshot.take() {
+            has_changed = self.progress.version == 0 || keys != map.keys;
+            map.keys = keys;
         }
+        for (key, newest) in std::mem::take(&mut self.pending) {
+            match newest {
+                Some(kv) => map.keys.insert(key, kv),
+                None => map.keys.remove(&key),
+            };
+        }
+        self.progress.version += u64::from(has_changed);
         map.progress = self.progress.clone();
     }
 }
