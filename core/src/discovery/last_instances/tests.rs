@@ -7,9 +7,11 @@ fn at(seconds: u64) -> SuspendAwareInstant {
 
 /// `found` has the ids that etcd lists at each of these seconds. Returns the ids that a service view shows in the end.
 fn shown<const N: usize>(last: &mut LastInstances, found: [(u64, &str); N]) -> String {
-    let mut shown = Vec::new();
+    let (mut shown, mut known) = (Vec::new(), BTreeMap::new());
+    let new = |id: &str| Arc::new(ListedInstance::new(Descriptor::new("a", id, "h")));
     for (seconds, ids) in found {
-        let instance = |id: &str| Arc::new(ListedInstance::new(Descriptor::new("a", id, "h")));
+        // As in a view, the lists share the instances that have not changed.
+        let instance = |id| Arc::clone(known.entry(id).or_insert_with(|| new(id)));
         shown = last.instances_to_show(&shown, ids.split_whitespace().map(instance).collect(), at(seconds));
     }
     shown.iter().map(|instance| instance.id.as_str()).collect::<Vec<_>>().join(" ")
@@ -56,4 +58,19 @@ fn the_last_instances_are_removed_when_others_register_or_after_the_timeout() {
 fn without_keep_last_and_without_instances_nothing_is_kept() {
     assert_eq!(shown(&mut LastInstances::new(Duration::ZERO), [(1, "1"), (2, "")]), "");
     assert_eq!(shown(&mut keep_for_100_s(), [(1, ""), (2, "")]), "");
+}
+
+#[test]
+fn the_unchanged_start_and_end_of_the_list_are_skipped() {
+    let all = BTreeMap::from_iter(('a'..='e').map(|id| (id, Arc::new(id))));
+    let list = |ids: &str| Vec::from_iter(ids.chars().map(|id| all[&id].clone()));
+    for [before, after, removed, added] in [
+        ["abc", "abc", "", ""],
+        ["abc", "ac", "b", ""],
+        ["ab", "abc", "", "c"],
+        ["abce", "acde", "bc", "cd"],
+        ["ab", "", "ab", ""],
+    ] {
+        assert_eq!(differing_parts(&list(before), &list(after)), (&list(removed)[..], &list(added)[..]));
+    }
 }
