@@ -2,7 +2,7 @@
 
 use gocore_etcd_core::{ClientConfig, WatchOptions};
 use gocore_etcd_tests::skip::skip_or_fail_in_ci;
-use gocore_etcd_tests::{Cluster, ClusterOptions, Log};
+use gocore_etcd_tests::{Cluster, ClusterOptions, Log, repeat_if_stalled};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
 
@@ -129,6 +129,36 @@ async fn a_quiet_watch_outlasts_a_compaction_also_beside_a_busy_one_and_one_that
     for watch in &mut quiet {
         assert_next_changes(watch, &[revision, revision + 1]).await;
     }
+}
+
+/// As in a loop of locks, the stream always has a watch that starts after the last revision that it has reported.
+#[tokio::test]
+async fn a_quiet_lossless_watch_outlasts_a_compaction_while_new_watches_keep_starting() {
+    repeat_if_stalled(async |stalls| {
+        let server = Server::plain().await;
+        if !server.etcd().version.has_watch_fixes() {
+            return skip_or_fail_in_ci("a quiet watch beside new ones", "this etcd lacks fixes of its watches");
+        }
+        // A silent stream gets a liveness check, whose answer would be taken for the progress below.
+        stalls.watch(&server);
+        let proxy = Proxy::start(server.address());
+        let (watching, writing) = (client([proxy.endpoint()]).await, client_of(&server).await);
+        let mut watches = vec![from_now(&watching, "/quiet", true).await];
+        let compacted = put_and_delete(&writing, "/other").await + 1;
+        eventually(WAIT_TIMEOUT, "etcd reports its progress", async || {
+            // All other messages confirm a watch. The next confirmation arrives after the progress.
+            let has_reported = server.metrics().await.messages_sent_on("Watch") > watches.len() as u64;
+            put(&writing, "/other").await;
+            watches.push(from_now(&watching, "/new", false).await);
+            has_reported.then_some(())
+        })
+        .await;
+        watches.truncate(1);
+        writing.cluster().compact(compacted).await.expect("compact");
+        proxy.drop_connections();
+        assert_next_changes(&mut watches[0], &[put(&writing, "/quiet").await]).await;
+    })
+    .await;
 }
 
 #[tokio::test]
