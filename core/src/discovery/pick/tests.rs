@@ -73,6 +73,15 @@ fn threads_that_pick_once_share_the_instances_evenly() {
 }
 
 #[test]
+fn threads_that_pick_once_with_each_of_two_filters_use_all_instances() {
+    let (all, picker) = (instances(["1"; 4]), Picker::new());
+    let request = || ["a", "b"].map(|zone| picker.pick_with(&all, &PickOptions::new().with_metadata("zone", zone)));
+    let in_new_thread = |_| std::thread::scope(|scope| scope.spawn(request).join().expect("no panic"));
+    let picked = Vec::from_iter((0..20).flat_map(in_new_thread));
+    assert_eq!(shares(picked.len(), |n| picked[n]).into_values().collect::<Vec<_>>(), [10; 4]);
+}
+
+#[test]
 fn each_filter_has_its_own_round_robin_position() {
     let (all, picker) = (instances(["1"; 4]), Picker::new());
     let is_odd = |instance: &Descriptor| instance.id == "1" || instance.id == "3";
