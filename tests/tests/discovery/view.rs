@@ -181,6 +181,26 @@ async fn an_instance_reported_as_failed_is_picked_again_after_a_success_or_at_an
 }
 
 #[tokio::test]
+async fn a_call_that_fails_after_a_restart_does_not_hide_the_new_process() {
+    const TTL: Duration = Duration::from_secs(60);
+    let server = Server::plain().await;
+    let client = client_of(&server).await;
+    let restarted = instance("a", "1", "h:1");
+    put(&client, &restarted).await;
+    let view = view_of(&client, 1).await;
+    let before = view.call(&PickOptions::new()).expect("an instance");
+    // The same descriptor, with another lease.
+    let _registration = client.register(restarted.clone(), TTL).await.expect("register");
+    put(&client, &instance("a", "2", "h:2")).await;
+    timeout(WAIT_TIMEOUT, view.wait_synced(2)).await.expect("synced").expect("open");
+    let is_picked = || (0..2).any(|_| view.pick().as_ref() == Some(&restarted));
+    before.failed();
+    assert!(is_picked());
+    view.call(&PickOptions::new().filter(&|it: &Descriptor| *it == restarted)).expect("an instance").failed();
+    assert!(!is_picked(), "a call to the new process counts");
+}
+
+#[tokio::test]
 async fn a_call_without_an_instance_logs_once_why_the_view_may_lack_one() {
     let (server, restricted) = (Server::plain().await, Server::with_restricted_user().await);
     let log = Log::capture("warn");
