@@ -77,6 +77,42 @@ static void test_poll_loop(gocore_etcd_client *client, gocore_etcd_client *other
     gocore_etcd_subscription_free(first);
 }
 
+/* Counts the updates of each kind. */
+struct updates {
+    size_t all, changes;
+};
+
+static void count_update(void *user_data, const gocore_etcd_kv_update *update)
+{
+    struct updates *updates = user_data;
+    updates->all++;
+    updates->changes += gocore_etcd_kv_update_kind(update) == GOCORE_ETCD_UPDATE_CHANGES;
+}
+
+static void test_each_event_counts_once(char **argv)
+{
+    gocore_etcd_client *client = connect_with(argv, GOCORE_ETCD_CALLBACKS_DISPATCH);
+    gocore_etcd_subscription *subscription;
+    struct updates ran = {0, 0};
+    size_t count, counted = 0, written;
+
+    EXPECT(OK, gocore_etcd_kv_watch(client, "/count", 6, NULL, count_update, &ran, NULL, &subscription, &err));
+    for (written = 0; written < 5; written++) {
+        while (ran.all == 0 || ran.changes < written) {
+            EXPECT(OK, gocore_etcd_client_dispatch(client, 1, 60000, &count, &err));
+            CHECK(count == 1);
+            counted++;
+        }
+        EXPECT(OK, gocore_etcd_client_dispatch(client, 1, 0, &count, &err));
+        counted += count;
+        CHECK(counted == ran.all);
+        put(client, "/count", "");
+    }
+    gocore_etcd_subscription_free(subscription);
+    EXPECT(OK, gocore_etcd_client_finish(client, 0, &err));
+    gocore_etcd_client_free(client);
+}
+
 int main(int argc, char **argv)
 {
     gocore_etcd_client *client, *threaded;
@@ -85,6 +121,7 @@ int main(int argc, char **argv)
     size_t count = 7;
 
     CHECK(argc > 1);
+    test_each_event_counts_once(argv);
     threaded = connect_to(argv);
     EXPECT(WRONG_CONTEXT, gocore_etcd_client_dispatch(threaded, 0, 0, &count, &err));
     CHECK(count == 0 && gocore_etcd_client_dispatch_fd(threaded) == -1);
