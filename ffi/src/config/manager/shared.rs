@@ -12,7 +12,7 @@ use crate::common::background::{Background, CallOwner};
 use crate::common::executor::subscriber::Subscriber;
 use crate::config::source::shared::SourceShared;
 
-/// Shared by the handle and the calls on it. When the last of them is dropped, the subscriptions end.
+/// Shared by the handle and the calls on it. Dropping the last of them ends a watch that such a call has started.
 pub(crate) struct ManagerShared {
     pub(crate) inner: Arc<ManagerInner>,
     watching: Mutex<Option<Arc<Subscriber>>>,

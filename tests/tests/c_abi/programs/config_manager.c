@@ -1,6 +1,8 @@
 /* The configuration manager over the C interface: its settings, the validator, and the callbacks for changes. */
 #include "configuring.h"
 
+#include <poll.h>
+
 /* The calls of the validator, of callbacks for changes and for errors, and of completion callbacks. */
 static struct record validated, changed, failed, done;
 
@@ -340,6 +342,47 @@ static void test_dispatch(char **argv, gocore_etcd_client *other)
     close_and_free(client);
 }
 
+enum ending { RESET, FREE, FREE_DURING_A_CALL };
+
+static void test_no_callback_begins_after(enum ending ending, char **argv)
+{
+    gocore_etcd_client *client = connect_with(argv, GOCORE_ETCD_CALLBACKS_DISPATCH);
+    gocore_etcd_config_manager_settings settings = settings_of(NULL);
+    gocore_etcd_config_source *source = open_source(client, "ended");
+    struct pollfd due = {gocore_etcd_client_dispatch_fd(client), POLLIN, 0};
+    gocore_etcd_config_manager *manager;
+    gocore_etcd_subscription *subscription;
+
+    save(source, "{\"port\":81}");
+    settings.source = source;
+    manager = new_manager(&settings);
+    subscription = subscribe_to_changes(manager);
+    EXPECT(OK, gocore_etcd_config_manager_read(manager, 0, &err));
+    CHECK(poll(&due, 1, 60000) == 1);
+    if (ending == FREE_DURING_A_CALL)
+        EXPECT(OK, gocore_etcd_config_manager_set_async(manager, "port", "82", NULL, 0, on_done, &done, on_free, &err));
+    if (ending == RESET)
+        gocore_etcd_config_manager_reset(manager);
+    else
+        gocore_etcd_config_manager_free(manager);
+    while (changed.freed == 0)
+        EXPECT(OK, gocore_etcd_client_dispatch(client, 0, 20000, NULL, &err));
+    CHECK(changed.called == 0);
+
+    if (ending == RESET)
+        gocore_etcd_config_manager_free(manager);
+    while (validated.freed == 0)
+        EXPECT(OK, gocore_etcd_client_dispatch(client, 0, 20000, NULL, &err));
+    if (ending == FREE_DURING_A_CALL) {
+        /* The call and its validator still run. */
+        wait_for_result(&done, GOCORE_ETCD_STATUS_OK);
+        check_document(source, "{\"port\":82}");
+    }
+    gocore_etcd_subscription_free(subscription);
+    gocore_etcd_config_source_free(source);
+    close_and_free(client);
+}
+
 int main(int argc, char **argv)
 {
     gocore_etcd_client *client;
@@ -353,6 +396,9 @@ int main(int argc, char **argv)
     test_watch(client);
     test_close(argv);
     test_dispatch(argv, client);
+    test_no_callback_begins_after(RESET, argv);
+    test_no_callback_begins_after(FREE, argv);
+    test_no_callback_begins_after(FREE_DURING_A_CALL, argv);
     close_and_free(client);
     return 0;
 }
