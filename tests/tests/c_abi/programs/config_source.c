@@ -125,6 +125,31 @@ static void test_async_load_and_save(gocore_etcd_client *client)
 }
 
 /* A YAML file, without any client. */
+static void test_a_save_keeps_its_condition_if_the_revision_goes_into_its_options(gocore_etcd_client *client)
+{
+    gocore_etcd_config_source_options recording = GOCORE_ETCD_CONFIG_SOURCE_OPTIONS_INIT;
+    gocore_etcd_config_save_options options = GOCORE_ETCD_CONFIG_SAVE_OPTIONS_INIT;
+    gocore_etcd_config_source *source;
+    int64_t *revision = &options.if_revision, outdated;
+
+    recording.history = 1;
+    EXPECT(OK, gocore_etcd_config_source_open(client, "aliased", &recording, &source, &err));
+    *revision = outdated = save(source, "{\"a\":1}");
+    EXPECT(OK, gocore_etcd_config_source_save(source, "{\"a\":2}", &options, 0, revision, &err));
+    CHECK(*revision > outdated);
+    *revision = outdated;
+    EXPECT(CONFLICT, gocore_etcd_config_source_save(source, "{\"a\":3}", &options, 0, revision, &err));
+    *revision = outdated;
+    EXPECT(CONFLICT, gocore_etcd_config_source_save_from(source, source, &options, 0, revision, &err));
+    *revision = outdated;
+    EXPECT(CONFLICT, gocore_etcd_config_source_rollback(source, 1, &options, 0, revision, &err));
+    *revision = -2;
+    EXPECT(INVALID_ARGUMENT, gocore_etcd_config_source_save(source, "{\"a\":3}", &options, 0, revision, &err));
+    CHECK(*revision == 0);
+    check_document(source, "{\"a\":2}");
+    gocore_etcd_config_source_free(source);
+}
+
 static void test_file_source(void)
 {
     char directory[200];
@@ -153,6 +178,7 @@ int main(int argc, char **argv)
     test_load_and_save(client);
     test_watch(client);
     test_async_load_and_save(client);
+    test_a_save_keeps_its_condition_if_the_revision_goes_into_its_options(client);
     close_and_free(client);
     return 0;
 }
