@@ -14,6 +14,7 @@ mod formats;
 mod header;
 mod install;
 mod libuv;
+mod manager_async;
 mod misuse;
 mod parse;
 mod programs;

@@ -154,7 +154,7 @@ pub(crate) fn memory_checked_programs() -> Vec<&'static str> {
     let mut programs =
         vec!["connect.c", "kv.c", "ranges.c", "watch.c", "lease.c", "lock.c", "election.c", "candidacy.c"];
     programs.extend(["election_run.c", "registry.c", "discovery.c", "config_source.c", "config_manager.c"]);
-    programs.extend(["callbacks.c", "dispatch.c"]);
+    programs.extend(["callbacks.c", "dispatch.c", "manager_async.c"]);
     if has_cplusplus() {
         programs.extend(["raii.cpp", "lease.cpp", "election.cpp", "kv.cpp", "async.cpp", "memory.cpp", "watch.cpp"]);
         programs.extend([

@@ -2,12 +2,13 @@
 
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex};
+use std::time::Instant;
 
 use futures_util::FutureExt;
-use gocore_etcd_core::Result;
-use gocore_etcd_core::bridge::{Runtime, Timeout};
+use gocore_etcd_core::bridge::{Runtime, Timeout, new_error};
+use gocore_etcd_core::{ErrorKind, Result};
 
-use super::inner::{ManagerInner, lock};
+use super::inner::{ManagerInner, lock, time_left};
 use crate::common::background::{Background, CallOwner};
 use crate::common::executor::subscriber::Subscriber;
 use crate::config::source::shared::SourceShared;
@@ -84,14 +85,18 @@ impl ManagerShared {
         Ok(())
     }
 
-    /// As [`ManagerShared::start_watch`], without blocking.
+    /// As [`ManagerShared::start_watch`], without blocking. It enforces the timeout itself, because the watch must also
+    /// start after it.
     pub(crate) async fn start_watch_async(self: Arc<Self>, op: &'static str, timeout: Timeout) -> Result<()> {
-        let read = self.inner.clone().read_before_watch_async(timeout == Timeout::Never).await;
+        let started = Instant::now();
+        let read = self.inner.clone().read_before_watch_async(timeout == Timeout::Never);
+        let read = within(op, timeout, read).await;
         if prevents_watch(&read) {
             self.inner.engine.report_failed_start().await;
         }
-        self.watch_after_read(op, read)?;
-        self.inner.engine.report_start().await;
+        self.watch_after_read("config.watch", read)?;
+        // The watch has started, also if its report is late.
+        drop(within(op, time_left(timeout, started), self.inner.engine.report_start().map(Ok)).await);
         Ok(())
     }
 
@@ -124,4 +129,11 @@ impl ManagerShared {
 /// Whether the read before a watch has failed with an error that is not retryable.
 fn prevents_watch(read: &Result<()>) -> bool {
     read.as_ref().is_err_and(|error| !error.is_retryable())
+}
+
+/// Runs a step of the start of a watch until the timeout.
+async fn within(op: &'static str, timeout: Timeout, step: impl Future<Output = Result<()>>) -> Result<()> {
+    let Timeout::After(limit) = timeout else { return step.await };
+    let result = tokio::time::timeout(limit, timeout.scope(step)).await;
+    result.unwrap_or_else(|_| Err(new_error(ErrorKind::DeadlineExceeded, op, "the sources are watched anyway")))
 }
