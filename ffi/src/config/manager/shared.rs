@@ -90,7 +90,14 @@ impl ManagerShared {
     pub(crate) async fn start_watch_async(self: Arc<Self>, op: &'static str, timeout: Timeout) -> Result<()> {
         let started = Instant::now();
         let read = self.inner.clone().read_before_watch_async(timeout == Timeout::Never);
-        let read = within(op, timeout, read).await;
+        let read = tokio::select! {
+            biased;
+            read = within(op, timeout, read) => read,
+            // Closing waits for this call, and the pauses between its attempts take up to 5 s.
+            () = self.inner.background.closing.cancelled() => {
+                return Err(new_error(ErrorKind::Closed, op, "the client was closed"));
+            }
+        };
         if prevents_watch(&read) {
             self.inner.engine.report_failed_start().await;
         }

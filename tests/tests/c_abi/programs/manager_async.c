@@ -264,6 +264,54 @@ static void test_closed(void)
     clean_up(client);
 }
 
+static struct record loads, released;
+
+/* The base is unavailable. The second attempt hangs, so only closing can end the call. */
+static int32_t load_unavailable(void *user_data, gocore_etcd_config_draft *draft, char *why, size_t why_len)
+{
+    (void)user_data, (void)draft;
+    record_call(&loads, 0, 0, NULL, NULL);
+    if (loads.called > 1)
+        wait_for_calls(&released, 1);
+    snprintf(why, why_len, "the store is down");
+    return GOCORE_ETCD_STATUS_UNAVAILABLE;
+}
+
+static void test_closing_ends_a_start_that_waits_for_its_base(char **argv)
+{
+    gocore_etcd_client *client = connect_to(argv);
+    gocore_etcd_config_custom_source custom = GOCORE_ETCD_CONFIG_CUSTOM_SOURCE_INIT;
+    gocore_etcd_config_manager_settings settings = GOCORE_ETCD_CONFIG_MANAGER_SETTINGS_INIT;
+    gocore_etcd_config_source *base, *overlay = open_source(client, "overlay");
+    const gocore_etcd_config_source *overlays[] = {overlay};
+    gocore_etcd_config_manager *manager;
+    static struct record done;
+
+    record_init(&loads);
+    record_init(&released);
+    record_init(&done);
+    custom.load = load_unavailable;
+    custom.request_timeout_ms = LONG_TIMEOUT_MS;
+    EXPECT(OK, gocore_etcd_config_source_open_custom(&custom, &loads, on_free, &base, &err));
+    settings.source = base;
+    settings.overlays = overlays;
+    settings.overlays_len = 1;
+    EXPECT(OK, gocore_etcd_config_manager_new(&settings, NULL, NULL, NULL, &manager, &err));
+    EXPECT(OK, gocore_etcd_config_manager_start_watch_async(manager, GOCORE_ETCD_WAIT_FOREVER, on_done, &done, on_free,
+                                                            &err));
+    wait_for_calls(&loads, 2);
+    /* Lets the read of the overlay finish. While that is in flight, its own CLOSED ends the call. */
+    usleep(200000);
+    EXPECT(OK, gocore_etcd_client_close(client, 30000, &err));
+    wait_for_result(&done, GOCORE_ETCD_STATUS_CLOSED);
+    record_call(&released, 0, 0, NULL, NULL);
+    gocore_etcd_config_manager_free(manager);
+    gocore_etcd_config_source_free(base);
+    gocore_etcd_config_source_free(overlay);
+    wait_until_freed(&loads);
+    gocore_etcd_client_free(client);
+}
+
 int main(int argc, char **argv)
 {
     CHECK(argc > 1);
@@ -272,6 +320,7 @@ int main(int argc, char **argv)
     test_healthy(argv[1]);
     test_outage();
     test_closed();
+    test_closing_ends_a_start_that_waits_for_its_base(argv);
     close_and_free(direct);
     return 0;
 }
