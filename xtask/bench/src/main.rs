@@ -6,6 +6,7 @@
 //! - [`work`]: the measured operations, for this library and for the plain client
 //! - [`hand_over`]: the same for a lock that goes from one owner to the next
 //! - [`scaling`]: operations whose time must not grow with the amount of data
+//! - [`rolling`]: what a burst of changes in a large service costs a client with a view
 //! - [`surfaces`]: the same operations through the C and Python interfaces, and through other Python packages
 //! - [`worker`], [`build`]: the processes that run these operations
 //! - [`go`]: the comparison with the Go package go-core/etcd, for `--go`
@@ -17,6 +18,7 @@ mod hand_over;
 mod measure;
 mod options;
 mod report;
+mod rolling;
 mod scaling;
 mod surfaces;
 mod work;
@@ -80,23 +82,27 @@ async fn measure_all(etcd: &Etcd, options: &Options) -> Result<Report> {
     let plain = PlainClient::connect([endpoint.as_str()], None).await?;
     work::prepare(&plain).await?;
 
-    let rows = match options.surfaces_only {
+    let rows = match options.surfaces_only || options.rolling_only {
         true => Vec::new(),
         false => measure_core(&ours, &other, &plain, time).await?,
     };
-    let surfaces = match options.core_only {
+    let surfaces = match options.core_only || options.rolling_only {
         true => Vec::new(),
         false => surfaces::measure(&endpoint, &ours, &plain, options).await?,
     };
-    // Last, because it leaves many keys in etcd.
-    let scalings = match options.surfaces_only {
+    // Last, because they leave many keys in etcd.
+    let rolling = match options.surfaces_only {
+        true => Vec::new(),
+        false => rolling::measure(&endpoint).await?,
+    };
+    let scalings = match options.surfaces_only || options.rolling_only {
         true => Vec::new(),
         false => scaling::measure(&server, &ours, time).await?,
     };
     for client in [&ours, &other] {
         client.close().await?;
     }
-    Ok(Report { etcd: etcd.to_string(), time, rows, scalings, surfaces })
+    Ok(Report { etcd: etcd.to_string(), time, rows, scalings, rolling, surfaces })
 }
 
 /// The measurements in Rust, compared with the plain client. `other` holds the lock for the contended `try_lock`.

@@ -20,6 +20,9 @@ pub(crate) struct Options {
     /// Run only the measurements through other languages
     #[arg(long = "surfaces", conflicts_with = "core_only")]
     pub(crate) surfaces_only: bool,
+    /// Run only the rolling deployment: a burst of changes in a large service
+    #[arg(long = "rolling", conflicts_with_all = ["seconds", "core_only", "surfaces_only", "go"])]
+    pub(crate) rolling_only: bool,
     /// With --surfaces: only these tables
     #[arg(long, value_delimiter = ',', requires = "surfaces_only", value_parser = ["get", "gets", "lock", "pick", "event", "snapshot"])]
     pub(crate) tables: Vec<String>,

@@ -6,6 +6,7 @@ use std::time::Duration;
 use serde_json::{Value, json};
 
 use super::Samples;
+use super::rolling::RollingDeployment;
 use super::scaling::Scaling;
 use super::surfaces::Table;
 
@@ -100,6 +101,7 @@ pub(crate) struct Report {
     pub(crate) rows: Vec<Row>,
     /// Operations that were measured at two sizes of data.
     pub(crate) scalings: Vec<Scaling>,
+    pub(crate) rolling: Vec<RollingDeployment>,
     /// The same operations through each of our languages and through other Python packages.
     pub(crate) surfaces: Vec<Table>,
 }
@@ -112,15 +114,12 @@ impl Report {
             "seconds_per_row": self.time.as_secs(),
             "rows": self.rows.iter().map(Row::json).collect::<Vec<_>>(),
             "scalings": self.scalings.iter().map(Scaling::json).collect::<Vec<_>>(),
+            "rolling_deployments": self.rolling.iter().map(RollingDeployment::json).collect::<Vec<_>>(),
             "surfaces": self.surfaces.iter().map(Table::json).collect::<Vec<_>>(),
         })
     }
-}
 
-impl fmt::Display for Report {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        writeln!(f, "{}, one member on loopback, with fsync; clients on a current-thread runtime;", self.etcd)?;
-        writeln!(f, "{} s a row, the sides in turns of 0.1 s; times in milliseconds\n", self.time.as_secs())?;
+    fn write_rows(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let (ours, plain) = ("gocore_etcd", "plain etcd-client");
         writeln!(f, "{:22} {ours:^24}   {plain:^24}", "")?;
         writeln!(f, "{:22} {COLUMNS}   {COLUMNS}   {:>5}   {:>6}  {:3}   lower bound", "", "ratio", "target", "met")?;
@@ -150,8 +149,19 @@ impl fmt::Display for Report {
             f,
             "\nratio: of the medians. target: a multiple of the plain client's time, or of the Go package's scaled by our put."
         )?;
-        writeln!(f)?;
+        writeln!(f)
+    }
+}
+
+impl fmt::Display for Report {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        writeln!(f, "{}, one member on loopback, with fsync; clients on a current-thread runtime;", self.etcd)?;
+        writeln!(f, "{} s a row, the sides in turns of 0.1 s; times in milliseconds\n", self.time.as_secs())?;
+        if !self.rows.is_empty() {
+            self.write_rows(f)?;
+        }
         self.scalings.iter().try_for_each(|row| write!(f, "{row}"))?;
+        self.rolling.iter().try_for_each(|row| write!(f, "{row}"))?;
         self.surfaces.iter().try_for_each(|table| write!(f, "{table}"))
     }
 }
