@@ -13,6 +13,7 @@ import pytest
 
 from gocore_etcd import Descriptor, InvalidArgumentError, RegistrationState
 from support.async_adapter import each_api
+from support.task_groups import survive_failed_task_group
 
 
 async def async_check():
@@ -175,6 +176,23 @@ def test_an_async_check_that_hangs_is_cancelled_so_that_the_next_one_can_pass(ru
             registration.on_state(states.put)
             while await states.get() is not RegistrationState.REGISTERED:
                 pass
+
+    run_with_aio_client(scenario)
+
+
+def test_an_async_check_runs_again_after_a_failed_task_group_and_a_timeout(run_with_aio_client):
+    async def scenario(client):
+        calls, runs_again = itertools.count(), asyncio.Event()
+
+        async def check():
+            if next(calls) == 0:
+                await survive_failed_task_group()
+                await asyncio.Event().wait()
+            runs_again.set()
+            return True
+
+        async with client.register(INSTANCE, check=check, check_interval=0.1):
+            await asyncio.wait_for(runs_again.wait(), 60)
 
     run_with_aio_client(scenario)
 
