@@ -54,6 +54,26 @@ def test_an_exception_that_leaves_blocks_of_several_clients_has_one_timeout(leav
     assert leave(block_exit.OutageWaitTime(), None) - block_exit.TIMEOUT == pytest.approx(block_exit.TIMEOUT, abs=0.1)
 
 
+def test_an_exception_that_is_raised_again_in_a_new_block_has_the_whole_timeout(leave):
+    wait_time, error = block_exit.OutageWaitTime(), LookupError("sold out")
+    with pytest.raises(LookupError):
+        leave(wait_time, error)
+    wait_time.reset()
+    with block_exit.BlockExit(wait_time, error) as timeout:
+        pass
+    assert timeout == block_exit.TIMEOUT
+
+
+def test_concurrent_releases_delay_their_common_exception_once(monkeypatch):
+    wait_time, error, now = block_exit.OutageWaitTime(), LookupError("sold out"), 0.0
+    monkeypatch.setattr(block_exit, "monotonic", lambda: now)
+    with block_exit.BlockExit(wait_time, error), block_exit.BlockExit(wait_time, error):
+        now += 1
+    with block_exit.BlockExit(wait_time, error) as timeout:
+        pass
+    assert timeout == block_exit.TIMEOUT - 1
+
+
 @pytest.mark.parametrize(("error_type", "is_kept"), [(ValueError, False), (LostError, True), (KeyboardInterrupt, True)])
 def test_lost_error_replaces_the_bodys_exception_except_an_interrupt_or_lost_error(leave, error_type, is_kept):
     error = error_type("of the body")
