@@ -5,7 +5,7 @@
 
 import asyncio
 
-from gocore_etcd import aio
+from gocore_etcd import Client, Run, Subscription, aio
 
 
 async def unlock_without_await(client: aio.Client) -> None:
@@ -15,3 +15,15 @@ async def unlock_without_await(client: aio.Client) -> None:
 async def create_tasks(endpoint: str) -> aio.Lock:
     client = await asyncio.create_task(aio.Client(endpoint))
     return await asyncio.create_task(client.lock("k"))
+
+
+async def start_watch_in_a_task(client: aio.Client) -> Subscription:
+    return await asyncio.create_task(client.kv.watch("k", print, snapshot=False))
+
+
+def guard_with_a_run(client: Client, run: Run) -> None:
+    client.kv.txn(guard=run)
+
+
+async def guard_with_an_async_run(client: aio.Client, run: aio.Run) -> None:
+    await client.kv.txn(guard=run)
