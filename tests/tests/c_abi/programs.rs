@@ -70,6 +70,11 @@ async fn c_programs_load_save_follow_and_manage_their_configuration() {
 }
 
 #[tokio::test]
+async fn a_c_program_stores_and_activates_only_what_it_has_validated() {
+    run_programs(&["config_writes.c"]).await;
+}
+
+#[tokio::test]
 async fn callbacks_keep_every_rule_and_free_user_data_exactly_once() {
     run_programs(&["callbacks.c", "dispatch.c"]).await;
 }
@@ -153,6 +158,7 @@ async fn a_panic_inside_is_a_status_and_the_process_continues() {
 pub(crate) fn memory_checked_programs() -> Vec<&'static str> {
     let mut programs =
         vec!["connect.c", "kv.c", "ranges.c", "watch.c", "lease.c", "lock.c", "election.c", "candidacy.c"];
+    programs.push("config_writes.c");
     programs.extend(["election_run.c", "registry.c", "discovery.c", "config_source.c", "config_manager.c"]);
     programs.extend(["callbacks.c", "dispatch.c", "manager_async.c"]);
     if has_cplusplus() {

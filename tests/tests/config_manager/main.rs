@@ -3,6 +3,7 @@
 mod bridge;
 mod cache;
 mod cached_writes;
+mod concurrent_writes;
 mod custom;
 mod denial;
 mod enums;

@@ -1,0 +1,87 @@
+/* A manager's update and write, while another program saves. */
+#include "configuring.h"
+
+/* The other program, and the document that it has still to save. */
+struct rival {
+    gocore_etcd_config_source *source;
+    const char *pending;
+};
+
+static const char RAISED[] = "{\"max\":9,\"min\":5}";
+
+/* The rival saves while the raised minimum is validated for the first time. */
+static bool min_is_below_max(void *user_data, const char *json, char *why, size_t why_len)
+{
+    struct rival *rival = user_data;
+    int min = 0, max = 0;
+    CHECK(sscanf(json, "{\"max\":%d,\"min\":%d}", &max, &min) == 2);
+    if (min == 5 && rival->pending != NULL) {
+        save(rival->source, rival->pending);
+        rival->pending = NULL;
+    }
+    snprintf(why, why_len, "min must be below max");
+    return min < max;
+}
+
+static void raise_min(void *user_data, const char *json, gocore_etcd_config_draft *draft)
+{
+    CHECK(user_data == NULL && json != NULL);
+    gocore_etcd_config_draft_set(draft, RAISED);
+}
+
+static gocore_etcd_status by_update(gocore_etcd_config_manager *manager, gocore_etcd_error **error)
+{
+    return gocore_etcd_config_manager_update(manager, raise_min, NULL, 0, error);
+}
+
+static gocore_etcd_status by_write(gocore_etcd_config_manager *manager, gocore_etcd_error **error)
+{
+    return gocore_etcd_config_manager_write(manager, RAISED, 0, error);
+}
+
+static void test_overtaken(gocore_etcd_client *client,
+                           gocore_etcd_status (*change)(gocore_etcd_config_manager *, gocore_etcd_error **))
+{
+    gocore_etcd_config_manager_settings settings = GOCORE_ETCD_CONFIG_MANAGER_SETTINGS_INIT;
+    gocore_etcd_config_source *source = open_source(client, "pool");
+    struct rival rival = {open_source(client, "pool"), NULL};
+    gocore_etcd_config_manager *manager;
+    char *active;
+
+    settings.name = "pool";
+    settings.source = source;
+    settings.defaults = "{\"max\":9,\"min\":1}";
+    EXPECT(OK, gocore_etcd_config_manager_new(&settings, min_is_below_max, &rival, NULL, &manager, &err));
+
+    /* Each change is valid alone, but not both together. */
+    save(rival.source, settings.defaults);
+    EXPECT(OK, gocore_etcd_config_manager_read(manager, 0, &err));
+    rival.pending = "{\"max\":4,\"min\":1}";
+    EXPECT(INVALID_ARGUMENT, change(manager, &err));
+    check_document(rival.source, "{\"max\":4,\"min\":1}");
+
+    /* Both are stored, and both are active. */
+    save(rival.source, settings.defaults);
+    EXPECT(OK, gocore_etcd_config_manager_read(manager, 0, &err));
+    rival.pending = "{\"max\":7,\"min\":1}";
+    EXPECT(OK, change(manager, &err));
+    check_document(rival.source, "{\"max\":7,\"min\":5}");
+    active = gocore_etcd_config_manager_get(manager);
+    check_document(rival.source, active);
+
+    gocore_etcd_string_free(active);
+    gocore_etcd_config_manager_free(manager);
+    gocore_etcd_config_source_free(rival.source);
+    gocore_etcd_config_source_free(source);
+}
+
+int main(int argc, char **argv)
+{
+    gocore_etcd_client *client;
+    CHECK(argc > 1);
+    client = connect_to(argv);
+    test_overtaken(client, by_update);
+    test_overtaken(client, by_write);
+    close_and_free(client);
+    return 0;
+}

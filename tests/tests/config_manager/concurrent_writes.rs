@@ -1,0 +1,96 @@
+//! `update` and `write` while somebody else saves.
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
+
+use futures_util::future::{BoxFuture, FutureExt};
+use gocore_etcd_core::config::{Document, Manager, Source};
+use gocore_etcd_core::{Error, ErrorKind, Result};
+use gocore_etcd_tests::Server;
+use gocore_etcd_tests::fixtures::client_of;
+use serde_json::{Value, json};
+
+use crate::fixtures::Directory;
+
+fn with(settings: &Value, key: &str, value: i64) -> Value {
+    let mut changed = settings.clone();
+    changed[key] = value.into();
+    changed
+}
+
+/// A manager of `{min: 1, max: 9}`. Somebody stores `other` while it first validates a higher minimum.
+fn overtaken(base: &Directory, other: &'static str) -> Manager<Value> {
+    base.write("{min: 1, max: 9}\n");
+    let (file, once) = (base.path().join("app.yaml"), std::sync::Once::new());
+    Manager::new("app", json!({})).path(base.path()).validate(move |new: &Value| {
+        if new["min"] != 1 {
+            once.call_once(|| std::fs::write(&file, other).expect("written"));
+        }
+        if new["min"].as_i64() <= new["max"].as_i64() { Ok(()) } else { Err("min: is above max") }
+    })
+}
+
+#[tokio::test]
+async fn a_write_is_refused_if_it_is_invalid_together_with_a_concurrent_one() {
+    let base = Directory::empty();
+    let manager = overtaken(&base, "{min: 1, max: 4}\n");
+    let read = manager.read().await.expect("read");
+    let error = manager.write(with(&read, "min", 5)).await.expect_err("above the new max");
+    assert_eq!((error.kind(), base.read().as_str()), (ErrorKind::InvalidArgument, "{min: 1, max: 4}\n"));
+}
+
+#[tokio::test]
+async fn an_update_activates_a_concurrent_change_and_calls_its_function_again_only_for_the_same_value() {
+    for (other, expected) in [
+        ("{min: 1, max: 7}\n", (json!({"min": 2, "max": 7}), 1)),
+        ("{min: 5, max: 9}\n", (json!({"min": 6, "max": 9}), 2)),
+    ] {
+        let (base, mut calls) = (Directory::empty(), 0);
+        let increment = |old: &Value| {
+            calls += 1;
+            with(old, "min", old["min"].as_i64().expect("a number") + 1)
+        };
+        let active = overtaken(&base, other).update(increment).await.expect("update");
+        assert_eq!(((*active).clone(), calls), expected);
+    }
+}
+
+#[tokio::test]
+async fn a_manager_has_both_values_after_two_updates_at_once() {
+    let server = Server::plain().await;
+    let source = client_of(&server).await.config_source("app").expect("a source");
+    source.save(&Document::from_yaml("{port: 0, pool: 0}").expect("YAML")).await.expect("save");
+    let manager = Manager::new("app", json!({})).source(source);
+    for round in 1..=10 {
+        let update = async |key| manager.update(|old| with(old, key, round)).await.expect("update");
+        tokio::join!(update("port"), update("pool"));
+        assert_eq!(*manager.get(), json!({"port": round, "pool": round}));
+    }
+}
+
+/// Counts its saves, each of which is a conflict.
+struct AlwaysInConflict(Arc<AtomicUsize>);
+
+impl Source for AlwaysInConflict {
+    fn name(&self) -> &str {
+        "contended"
+    }
+
+    fn load(&self) -> BoxFuture<'_, Result<Document>> {
+        async { Document::from_yaml("port: 1") }.boxed()
+    }
+
+    fn save<'a>(&'a self, _: &'a Document) -> BoxFuture<'a, Result<i64>> {
+        self.0.fetch_add(1, Ordering::Relaxed);
+        async { Err(Error::new(ErrorKind::Conflict, "config.save")) }.boxed()
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_write_pauses_after_a_conflict_and_gives_up_after_100_attempts() {
+    let (saves, started) = (Arc::default(), tokio::time::Instant::now());
+    let manager = Manager::new("app", json!({})).source(AlwaysInConflict(Arc::clone(&saves)));
+    let error = manager.write(json!({"port": 2})).await.expect_err("it is never saved");
+    assert_eq!((error.kind(), saves.load(Ordering::Relaxed)), (ErrorKind::Conflict, 100));
+    assert!(started.elapsed().as_secs() > 0);
+}
