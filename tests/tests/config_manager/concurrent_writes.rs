@@ -3,11 +3,12 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
-use futures_util::future::{BoxFuture, FutureExt};
+use futures_util::future::{BoxFuture, FutureExt, join_all};
+use gocore_etcd_core::config::engine::{Engine, Setup};
 use gocore_etcd_core::config::{Document, Manager, Source};
 use gocore_etcd_core::{Error, ErrorKind, Result};
 use gocore_etcd_tests::Server;
-use gocore_etcd_tests::fixtures::client_of;
+use gocore_etcd_tests::fixtures::{WAIT_TIMEOUT, client_of, without_timers};
 use serde_json::{Value, json};
 
 use crate::fixtures::Directory;
@@ -93,4 +94,32 @@ async fn a_write_pauses_after_a_conflict_and_gives_up_after_100_attempts() {
     let error = manager.write(json!({"port": 2})).await.expect_err("it is never saved");
     assert_eq!((error.kind(), saves.load(Ordering::Relaxed)), (ErrorKind::Conflict, 100));
     assert!(started.elapsed().as_secs() > 0);
+}
+
+#[tokio::test]
+async fn many_updates_of_one_manager_take_no_more_validations_at_once_than_one_by_one() {
+    let server = Server::plain().await;
+    let source = client_of(&server).await.config_source("app").expect("a source");
+    source.save(&Document::from_yaml("n0: 0").expect("YAML")).await.expect("save");
+    let validations = Arc::new(AtomicUsize::new(0));
+    let counter = Arc::clone(&validations);
+    let manager = Manager::new("app", json!({})).source(source).validate(move |_: &Value| {
+        counter.fetch_add(1, Ordering::Relaxed);
+        Ok::<_, &str>(())
+    });
+    let update = async |n| manager.update(|old| with(old, &format!("n{n}"), 1)).await.expect("update");
+    // No turn ends by its timeout.
+    without_timers(join_all((0..20).map(update))).await;
+    assert_eq!(manager.get().as_object().expect("a map").len(), 20);
+    // What was read, what was written, and its merge.
+    assert!(validations.load(Ordering::Relaxed) <= 3 * 20, "{validations:?}");
+}
+
+#[tokio::test]
+async fn a_write_goes_on_while_the_validator_of_an_earlier_one_waits_for_it() {
+    let base = Directory::with("port: 1");
+    let engine = Engine::new(Setup { name: "app".into(), path: base.path(), ..Setup::default() }, ()).expect("valid");
+    let write = async |yaml| engine.write(&engine.snapshot(), Document::from_yaml(yaml).expect("YAML")).await;
+    let _in_validation = write("port: 2").await.expect("a candidate");
+    tokio::time::timeout(WAIT_TIMEOUT, write("pool: 2")).await.expect("in time").expect("a candidate");
 }
