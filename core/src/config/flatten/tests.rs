@@ -96,6 +96,16 @@ fn a_path_without_a_name_takes_its_map_keys_from_the_names_of_its_neighbours() {
 }
 
 #[test]
+fn only_the_leaves_that_would_be_read_in_another_place_get_a_name() {
+    let yaml = "{levels: {db: {engine: INFO}, db.pool: DEBUG}, sites: {example: {com: {port: 8443}}}}";
+    let document = crate::config::Document::from_yaml(yaml).unwrap();
+    let leaves = flatten("test", document.nested(), None).unwrap();
+    let named: Vec<_> = leaves.iter().filter(|(_, leaf)| leaf.map_keys.is_some()).map(|(path, _)| path).collect();
+    assert_eq!(named, ["levels.db.engine", "levels.db.pool"]);
+    assert_eq!(read(&leaves), *document.nested());
+}
+
+#[test]
 fn names_that_contradict_each_other_lose_no_value() {
     let leaf = |name: &[&str], value: i64| {
         let name: Vec<_> = name.iter().map(|key| (*key).to_owned()).collect();
