@@ -21,6 +21,7 @@ mod origins;
 mod overlays;
 mod passed_over;
 mod process;
+mod read_back;
 mod reports;
 mod serde_oracle;
 mod set;
