@@ -107,3 +107,11 @@ async fn a_mistyped_value_is_refused_without_advice_on_names() {
         assert!(error.kind() == ErrorKind::InvalidArgument && !error.to_string().contains(ADVICE), "{error}");
     }
 }
+
+#[tokio::test]
+async fn an_update_that_adds_a_name_does_not_delete_the_longer_ones() {
+    let (_server, client) = etcd_with("levels.db.engine", "INFO").await;
+    let error = add_level(&client, "db").await.expect_err("it would replace `db.engine`");
+    assert_eq!(error.kind(), ErrorKind::InvalidArgument, "{error}");
+    assert_eq!(json!(manager(&client).read().await.expect("read").levels), json!({"db.engine": "INFO"}));
+}
