@@ -1,7 +1,9 @@
 """A pydantic model reads stored values that it does not take as they are."""
 
 from datetime import timedelta
+from decimal import Decimal
 from ipaddress import IPv4Address
+from pathlib import Path
 from typing import Literal
 
 import pytest
@@ -48,3 +50,18 @@ def test_a_section_that_its_validator_refuses_is_not_accepted_in_pieces(client):
     client.kv.put(client.key("config", "app", "retry.pause"), "1h")
     with pytest.raises(MalformedError, match="too long"):
         manager_of(client, retry=(Retry, Retry())).read()
+
+
+class Strict(pydantic.BaseModel, strict=True):
+    spool: Path = Path("/srv/spool")
+    timeout: timedelta = timedelta(seconds=30)
+    fee: Decimal = Decimal(0)
+
+
+def test_a_strict_model_reads_its_own_saved_defaults(make_manager):
+    assert make_manager(Strict).read() == make_manager(Strict).read() == Strict()
+
+
+def test_a_strict_model_with_a_path_gets_all_digits_of_a_decimal(make_manager, config_dir):
+    config_dir.write("{spool: invoices, fee: 0.12345678901234567890123}")
+    assert make_manager(Strict).read() == Strict(spool=Path("invoices"), fee=Decimal("0.12345678901234567890123"))
