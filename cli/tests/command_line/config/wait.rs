@@ -1,6 +1,9 @@
 //! `--wait`, `--wait-timeout` and `--rollback-if-refused`
 
 use std::fs;
+use std::net::Shutdown;
+use std::os::fd::OwnedFd;
+use std::os::unix::net::UnixStream;
 use std::os::unix::process::ExitStatusExt;
 use std::sync::Arc;
 
@@ -92,6 +95,24 @@ async fn each_write_waits_and_a_refused_one_is_undone() {
     let unchanged = shell.config(&["set", "app", "limit", "50", "--rollback-if-refused"], 1).await;
     assert!(unchanged.err.contains("nothing was rolled back"), "{unchanged:?}");
     assert_eq!(shell.config(&["get", "app"], 0).await.out, "limit: 50\n");
+}
+
+#[tokio::test]
+async fn a_refused_change_is_undone_although_nobody_reads_the_output() {
+    let shell = shell_with_limit_5().await;
+    let _instance = instance(&shell.client, &["app"], 10).await;
+    shell.until_reports("app", 1).await;
+    for (limit, code) in [("7", 0), ("50", 1)] {
+        // Unlike a closed pipe, this also fails while the child of another test has inherited the other end.
+        let (closed, _reader) = UnixStream::pair().unwrap();
+        closed.shutdown(Shutdown::Write).unwrap();
+        let mut set = shell.command(&["config", "set", "app", "limit", limit, "--rollback-if-refused"]);
+        let set = set.stdout(OwnedFd::from(closed)).spawn().unwrap().wait_with_output();
+        let set = timeout(WAIT_TIMEOUT, set).await.expect("it exits").unwrap();
+        assert_eq!(set.status.code(), Some(code), "{set:?}");
+        assert!(String::from_utf8_lossy(&set.stderr).contains("app: version"), "{set:?}");
+        assert_eq!(shell.config(&["get", "app"], 0).await.out, "limit: 7\n");
+    }
 }
 
 #[tokio::test]
