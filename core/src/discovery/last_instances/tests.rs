@@ -61,16 +61,18 @@ fn without_keep_last_and_without_instances_nothing_is_kept() {
 }
 
 #[test]
-fn the_unchanged_start_and_end_of_the_list_are_skipped() {
-    let all = BTreeMap::from_iter(('a'..='e').map(|id| (id, Arc::new(id))));
+fn unchanged_instances_are_skipped() {
+    let all =
+        BTreeMap::from_iter(('a'..='e').map(|id| (id, Arc::new(ListedInstance::new(Descriptor::new("a", id, "h"))))));
     let list = |ids: &str| Vec::from_iter(ids.chars().map(|id| all[&id].clone()));
     for [before, after, removed, added] in [
         ["abc", "abc", "", ""],
         ["abc", "ac", "b", ""],
         ["ab", "abc", "", "c"],
-        ["abce", "acde", "bc", "cd"],
+        ["abce", "acde", "b", "d"],
         ["ab", "", "ab", ""],
     ] {
-        assert_eq!(differing_parts(&list(before), &list(after)), (&list(removed)[..], &list(added)[..]));
+        let found = differences(&list(before), &list(after));
+        assert_eq!(found.map(|list| String::from_iter(list.iter().map(|it| it.id.as_str()))), [removed, added]);
     }
 }
