@@ -116,6 +116,15 @@ def test_a_write_of_a_value_that_would_not_be_stored_is_refused(make_manager, de
     assert list(manager.read().hosts) == ["a"]
 
 
+def test_a_write_of_a_dict_whose_keys_would_not_be_stored_is_refused(make_manager):
+    @dataclasses.dataclass
+    class Settings:
+        pages: dict[int, str] = dataclasses.field(default_factory=dict)
+
+    with pytest.raises(TypeError, match="pages: would not be stored"):
+        make_manager(Settings).update(lambda old: dataclasses.replace(old, pages={404: "gone"}))
+
+
 def test_a_union_takes_the_members_that_a_configuration_can_hold(make_manager, file):
     @dataclasses.dataclass
     class Settings:
