@@ -75,8 +75,14 @@ pub(crate) fn exit_code_of(status: ExitStatus) -> u8 {
 
 /// Prints one line on standard error.
 pub(crate) fn print_message(line: &str) {
-    // It never fails.
-    let _ = Stderr.write_all(format!("gocore-etcd: {}\n", escape(line)).as_bytes());
+    let line = format!("gocore-etcd: {}\n", escape(line));
+    if cfg!(test) {
+        // The test harness captures only what its macros print.
+        eprint!("{line}");
+    } else {
+        // It never fails.
+        let _ = Stderr.write_all(line.as_bytes());
+    }
 }
 
 /// Prints the help, or what is wrong with the arguments, and returns the exit code. `lacks_separator`: whether they

@@ -35,6 +35,8 @@ const TESTS_THAT_RUN_ALONE: [(&str, &str); 3] = [
 
 /// The examples in the documentation. Cargo compiles them when they run.
 const DOCTESTS: &str = "--doc";
+/// What doctests print whenever they have a runner, here [`TIMEOUT_COMMAND`]. It needs no action, so it is not shown.
+const RUNNER_WARNING: &str = "WARNING: No rustdoc doctest environment variable provided";
 
 /// Runs what the command tests, and prints its output immediately.
 pub(super) fn selected(test: Command, results: &mut Results) -> Result<()> {
@@ -100,7 +102,7 @@ pub(super) fn all(
         }
         let mut result = result.lock().unwrap_or_else(PoisonError::into_inner);
         println!("$ cargo xtask test {name}    # {dir}{:.0?}", started.elapsed());
-        for line in outcome.iter().flat_map(|(_, output)| output) {
+        for line in outcome.iter().flat_map(|(_, output)| output).filter(|line| !line.starts_with(RUNNER_WARNING)) {
             println!("{line}");
         }
         let outcome = record(name, outcome, result.1);
