@@ -2,7 +2,7 @@
 //!
 //! An [`Error`] contains the operation (`lock.acquire`), the key if there is one, the kind, whether a retry can help,
 //! and whether the request may have been applied although it failed. Callers never need to derive the last two from a
-//! message. Errors never contain secrets.
+//! message. Errors contain no secrets, unless a validator's own message does.
 
 use std::error::Error as StdError;
 use std::fmt;

@@ -44,8 +44,8 @@ pub struct LogRecord {
     pub level: LogLevel,
     /// The module that logged it.
     pub target: &'static str,
-    /// The message, followed by its fields as ` name=value`. Never contains a secret. Control characters are escaped,
-    /// and message and fields are each truncated at 8 KiB.
+    /// The message, followed by its fields as ` name=value`. Contains no secret, unless a message from the program's
+    /// own code does. Control characters are escaped, and message and fields are each truncated at 8 KiB.
     pub text: String,
     /// The length in bytes of the message at the start of `text`.
     pub message_length: usize,
