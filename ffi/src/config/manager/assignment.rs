@@ -73,6 +73,7 @@ pub extern "C" fn gocore_etcd_config_manager_unset(
 /// this returns.
 ///
 /// The other parameters are those of gocore_etcd_config_manager_set. The validator runs where callbacks run.
+/// Calls that are in flight together are applied in any order. To keep an order, start the next one in `callback`.
 ///
 /// Ownership: borrows `manager`, which may be freed at once; the strings are only read during the call; the callback
 /// owns its error; `user_data` is freed by `user_free` after the callback, or before this returns an error; the caller
@@ -101,6 +102,7 @@ pub extern "C" fn gocore_etcd_config_manager_set_async(
 /// this returns.
 ///
 /// The other parameters are those of gocore_etcd_config_manager_unset. The validator runs where callbacks run.
+/// Calls that are in flight together are applied in any order. To keep an order, start the next one in `callback`.
 ///
 /// Ownership: borrows `manager`, which may be freed at once; the strings are only read during the call; the callback
 /// owns its error; `user_data` is freed by `user_free` after the callback, or before this returns an error; the caller
