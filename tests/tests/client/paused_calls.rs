@@ -61,6 +61,24 @@ async fn a_burst_of_paused_locks_blocks_no_other_and_continues_afterwards() {
 }
 
 #[tokio::test]
+async fn only_the_locks_of_a_burst_get_a_task() {
+    let server = Server::plain().await;
+    let client = client_of(&server).await;
+    let _session = client.lock("first", TTL).await.expect("lock");
+    let names: Vec<_> = (0..100).map(|number| format!("shard-{number}")).collect();
+    let mut locks: Vec<_> = names.iter().map(|name| Box::pin(client.lock(name, TTL))).collect();
+    // Nothing else runs meanwhile, because this runtime has one thread.
+    let runtime = tokio::runtime::Handle::current().metrics();
+    let spawned = locks.iter_mut().map(|lock| {
+        let before = runtime.num_alive_tasks();
+        assert!(lock.now_or_never().is_none());
+        runtime.num_alive_tasks() - before
+    });
+    let spawned: Vec<_> = spawned.collect();
+    assert_eq!((spawned.first(), spawned.last()), (Some(&0), Some(&1)));
+}
+
+#[tokio::test]
 async fn unread_responses_block_no_other() {
     const LISTINGS: u64 = 20;
     let server = Server::plain().await;
