@@ -6,7 +6,7 @@ import sys
 
 import pytest
 
-from gocore_etcd import Snapshot
+from gocore_etcd import Connected, Snapshot
 from gocore_etcd._internal.shared import handlers_async
 from support.task_groups import survive_failed_task_group
 from support.watches import loop_until
@@ -25,6 +25,8 @@ def test_after_a_failed_task_group_and_a_timeout_a_subscription_goes_on_or_a_war
         later_updates = []
 
         async def handler(update):
+            if isinstance(update, Connected):
+                return
             if not isinstance(update, Snapshot):
                 later_updates.append(update)
                 return
