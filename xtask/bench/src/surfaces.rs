@@ -137,6 +137,7 @@ pub(crate) async fn measure(
         }
         tables.push(Table::of(what, time, sides).await?);
     }
+    multi_thread.client.close().await?;
     if selects("pick") {
         // A view is a local copy of a service's instances, and a pick chooses one of them.
         let view = work::view(ours).await?;
