@@ -153,6 +153,20 @@ async fn an_edited_document_is_saved_unless_somebody_else_did_meanwhile() {
 }
 
 #[tokio::test]
+async fn an_import_of_which_only_a_part_would_be_read_stores_nothing() {
+    let shell = Shell::open().await;
+    let folder = tempfile::tempdir().unwrap();
+    let file = folder.path().join("app.yaml").display().to_string();
+    assert_success(&shell.run(&["config", "set", "app", "port", "1"]).await);
+    for (text, expected) in [(" host: a\nport: 2\n", "line 2"), ("---\n# A header.\n---\nport: 2\n", "line 3")] {
+        fs::write(&file, text).unwrap();
+        let import = shell.run(&["config", "import", "app", &file]).await;
+        assert!(import.code == 65 && import.err.contains(expected), "{import:?}");
+    }
+    assert_eq!(shell.run(&["config", "export", "app", "-"]).await.out, "port: 1\n");
+}
+
+#[tokio::test]
 async fn values_stay_as_they_were_written_in_every_command() {
     let shell = Shell::open().await.with_env("VISUAL", "").with_env("EDITOR", "sed -i s/80/81/");
     let folder = tempfile::tempdir().unwrap();

@@ -101,7 +101,7 @@ async fn a_saved_file_keeps_its_comments_and_its_byte_order_mark() {
 /// Saves `level: debug` while somebody else does something to the file.
 fn save_during(fixture: &Fixture, concurrent_edit: impl Fn(PathBuf)) -> Result<Document> {
     let tries = Cell::new(0);
-    fixture.source.state.update(|stored| {
+    fixture.source.state.update(update::UnreadText::Keep, |stored| {
         tries.set(tries.get() + 1);
         if tries.get() == 1 {
             concurrent_edit(fixture.file());

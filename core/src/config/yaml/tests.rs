@@ -227,6 +227,55 @@ fn the_warning_about_further_documents_says_how_much_is_ignored() {
 }
 
 #[test]
+fn text_after_the_document_is_refused_in_a_file_and_ignored_in_etcd() {
+    for (text, line) in [(" a: 1\nb: 2", 2), ("{a: 1},\nb: 2}", 1), ("{a: 1}\nb: 2\n---\n", 2), ("a: 1\n...\nb: 2", 3)]
+    {
+        assert_eq!(read(text), read("a: 1"));
+        assert_eq!(read_whole(text).err().map(|error| error.line), Some(line), "{text:?}");
+    }
+    for text in ["  a: 1\n  b: 2", "a: 1\n...\n# end\n", "a: 1\n...\n---\nb: 2", "a: 1\n---\nb: ["] {
+        assert!(read_whole(text).is_ok(), "{text:?}");
+    }
+}
+
+#[test]
+fn each_value_that_a_later_key_replaces_gets_a_warning_with_both_lines() {
+    let text = "a: &a {x: 1}\nb: 1\nc: 1\nb: 2\nc: 2\nd: &d\n  x: 2\n  y: 2\n  <<: *a\ne: *d\n";
+    let warnings = read_whole(text).unwrap().warnings;
+    assert_eq!(warnings.len(), 3, "{warnings:?}");
+    for (warning, (line, replaced)) in warnings.iter().zip([(4, "line 2"), (5, "line 3"), (9, "line 7")]) {
+        assert!(warning.line == line && warning.what.contains(replaced), "{warning}");
+    }
+    assert_eq!(decode::read(text).unwrap().warnings, warnings[..2], "a value in etcd gets none for `<<`");
+    assert_eq!(read_whole(&"a: 1\n".repeat(1000)).unwrap().warnings.len(), 100);
+}
+
+#[test]
+fn the_error_for_an_everyday_mistake_names_it_and_no_value() {
+    // `hush` is a secret value.
+    for (text, line, words) in [
+        ("a: 1\n<<<<<<< hush\nb: 2\n=======\n", 2, "merge conflict"),
+        ("a: 1\n>>>>>>> hush\n", 2, "merge conflict"),
+        ("a: 1\nb:hush\n", 2, "a space may be missing"),
+        ("a:hush\nb: 1\n", 2, "lacks a space"),
+        ("a:\n  b: hush\n   c: 1\n", 3, "indentation"),
+        ("a:\n  b: hush\n c: 1\n", 3, "indentation"),
+        ("a: {{ hush }}\n", 1, "placeholder"),
+        ("a:\n  - *.hush\n", 2, "in quotes"),
+        ("a: @hush\n", 1, "in quotes"),
+        ("a: \"C:\\hush\"\n", 1, "backslash"),
+        ("a: 'hush's'\n", 1, "write a quote twice"),
+        ("a: \"hush\nb: 1\n", 1, "closing quote"),
+        ("{\"a\": \"hush\"\n\"b\": 2}", 2, "comma"),
+        ("a: hush\r\nb: 2\r\n\u{feff}c: 3\r\n", 3, "byte-order mark"),
+    ] {
+        let error = parse(text).unwrap_err();
+        assert!(error.line == line && error.what.contains(words), "{text:?}: {error}");
+        assert!(!error.what.contains("hush") && !error.what.contains('@'), "{text:?}: {error}");
+    }
+}
+
+#[test]
 fn json_with_comments_and_trailing_commas_is_read_like_clean_json() {
     let clean = r#"{"a": [1, false], "b": "http://x/*y*/,]", "c\"//": null}"#;
     let commented = "// it's \"é\"\r\n{\n\t/* a: 2,\n */\"a\": [1,/**/false/* no */,], // b: #\n\

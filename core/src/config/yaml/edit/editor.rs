@@ -1,6 +1,6 @@
 //! Collects the changes of a YAML text.
 
-use std::collections::BTreeSet;
+use std::collections::BTreeMap;
 use std::ops::Range;
 
 use super::align::{self, Step};
@@ -130,8 +130,10 @@ impl<'a> Editor<'a> {
         let slots = slots(self.tree, map, start)?;
         let mut added = new.clone();
         let has_merge_key = slots.iter().any(|slot| slot.map_key.is_none());
-        let written: BTreeSet<&String> = slots.iter().filter_map(|slot| slot.map_key.as_ref()).collect();
-        let is_gone = |name| !new.contains_key(name) && !written.contains(name);
+        // Of a repeated key, only the last entry is read.
+        let read_at: BTreeMap<&String, usize> =
+            slots.iter().filter_map(|slot| Some((slot.map_key.as_ref()?, slot.start))).collect();
+        let is_gone = |name| !new.contains_key(name) && !read_at.contains_key(name);
         let expands = has_merge_key && (self.expands_merge_keys || old.keys().any(is_gone));
         let mut edits = Vec::with_capacity(slots.len());
         for slot in &slots {
@@ -141,6 +143,7 @@ impl<'a> Editor<'a> {
                 Some(name) => {
                     added.remove(name);
                     match (old.get(name), new.get(name)) {
+                        (_, Some(_)) if read_at[name] != slot.start => EntryEdit::Change(slot, NULL, NULL),
                         (Some(old), Some(new)) => EntryEdit::Change(slot, old, new),
                         _ => EntryEdit::Remove(slot),
                     }

@@ -26,6 +26,11 @@ fn assert_edit(text: &str, new: &str, expected: &str) {
 }
 
 #[test]
+fn an_edit_never_leaves_text_after_the_document() {
+    assert_eq!(edited("  {}\n", &map("{a: 1, b: 2}")), None);
+}
+
+#[test]
 fn only_what_has_changed_is_written() {
     let text = "# The port\nport: 0x50 # as always\n\nhost: 'a'\nlimit:   1.50\ntls: # off\n";
     assert_edit(
