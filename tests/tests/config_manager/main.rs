@@ -9,6 +9,7 @@ mod denial;
 mod enums;
 mod etcd;
 mod expansion;
+mod file_mistakes;
 mod file_writers;
 mod files;
 mod fixtures;

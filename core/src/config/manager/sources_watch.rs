@@ -151,13 +151,15 @@ impl<V: Clone + Send + Sync + 'static> Watch<V> {
     }
 
     fn next_candidate(&mut self) -> Option<Result<Candidate<V>>> {
-        let merged = {
-            let layers = self.shared.layers();
-            self.shared.merged(&layers, &layers.base())
-        };
+        let layers = self.shared.layers();
+        let merged = self.shared.merged(&layers, &layers.base());
+        let documents = layers.source_documents();
+        drop(layers);
         let active = self.shared.active();
         if merged == *active.merged {
             self.shared.layers().mark_applied();
+            // A new line may have changed nothing because it loses against another one.
+            self.shared.warn_of_file_mistakes(&documents, &active);
             // The document that was refused is no longer stored.
             if self.offered.take().is_some() {
                 self.shared.layers().clear_config_refused_problem();

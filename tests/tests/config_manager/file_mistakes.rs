@@ -1,0 +1,197 @@
+//! A slip in a file loses nothing, and is named.
+
+use std::collections::BTreeMap;
+
+use gocore_etcd_core::ErrorKind;
+use gocore_etcd_core::config::{Document, FileSource, Manager, Source};
+use gocore_etcd_tests::{Log, eventually};
+use serde::{Deserialize, Serialize};
+use serde_json::json;
+
+use crate::fixtures::{Directory, HandlerCalls, WAIT_TIMEOUT, manager, settings};
+
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+struct Shop {
+    max_conns: u32,
+    workers: u32,
+    db: Database,
+    tls: Option<Tls>,
+    replicas: Vec<Database>,
+    limits: BTreeMap<String, u32>,
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+struct Database {
+    host: String,
+    port: u16,
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+struct Tls {
+    cert: String,
+}
+
+fn shop(directory: &Directory) -> Manager<Shop> {
+    Manager::new("app", Shop::default()).path(directory.path())
+}
+
+fn capture_warnings() -> Log {
+    Log::capture("gocore_etcd_core=warn")
+}
+
+/// The warnings of two reads of a file.
+async fn warnings_about(text: &str) -> Vec<String> {
+    let (log, directory) = (capture_warnings(), Directory::with(text));
+    let manager = shop(&directory);
+    manager.read().await.expect(text);
+    manager.read().await.expect(text);
+    log.lines(&["WARN"])
+}
+
+async fn assert_one_warning(text: &str, expected: &str) {
+    let warnings = warnings_about(text).await;
+    assert!(matches!(&warnings[..], [one] if one.contains(expected)), "{text:?}: {warnings:?}");
+}
+
+#[tokio::test]
+async fn a_watch_keeps_its_settings_while_the_file_is_not_valid_as_a_whole() {
+    let directory = Directory::with("host: a\nserver: {port: 1}\n");
+    let manager = manager(settings("default", 80)).path(directory.path());
+    manager.start_watch().await.expect("a watch");
+    let calls = HandlerCalls::of(&manager);
+    directory.write(" host: b\nserver: {port: 1}\n");
+    let error = calls.next().await;
+    assert!(error.contains("line 2") && error.contains("the first line may be indented"), "{error}");
+    assert_eq!(*manager.get(), settings("a", 1));
+    assert_eq!(manager.set("host", "c").await.expect_err("refused").kind(), ErrorKind::Malformed);
+    assert_eq!(directory.read(), " host: b\nserver: {port: 1}\n");
+}
+
+#[tokio::test]
+async fn a_watched_file_with_only_blanks_counts_as_missing() {
+    let directory = Directory::with("port: 1\n");
+    let file = directory.path().join("app.yaml");
+    for blanks in [&b"\n"[..], b"\xef\xbb\xbf \t\r\n", b"\xff\xfe\r\0\n\0"] {
+        std::fs::write(&file, blanks).expect("written");
+        let mut watch = FileSource::new(directory.path(), "app").and_then(|source| source.watch()).expect("a watch");
+        assert_eq!(watch.next().await.expect("a change").document, None, "{blanks:?}");
+    }
+}
+
+#[tokio::test]
+async fn a_watched_file_that_loses_its_values_gets_a_warning_unless_it_says_so() {
+    for (before, after, warnings) in [("port: 1", "# port: 1\n", 1), ("port: 1", "---\n", 1), ("port: 1", "{}\n", 0)] {
+        let (log, directory) = (capture_warnings(), Directory::with(before));
+        let mut watch = FileSource::new(directory.path(), "app").and_then(|source| source.watch()).expect("a watch");
+        watch.next().await.expect("the first document");
+        directory.write(after);
+        let emptied = async { while watch.next().await.expect("a change").document != Some(Document::default()) {} };
+        tokio::time::timeout(WAIT_TIMEOUT, emptied).await.expect("the empty document");
+        assert_eq!(log.lines(&["WARN", "has no values"]).len(), warnings, "{after:?}: {}", log.text());
+    }
+}
+
+#[tokio::test]
+async fn a_write_keeps_the_text_that_is_not_read_and_changes_the_entry_that_is() {
+    for (before, after) in [
+        ("db: {port: 1}\n---\ndb: {port: 2}\n", "db: {port: 7}\n---\ndb: {port: 2}\n"),
+        ("workers: 1\nworkers: 2\ndb: {port: 1}\n", "workers: 1\nworkers: 2\ndb: {port: 7}\n"),
+        ("db:\n  host: a\ndb:\n  port: 1\n", "db:\n  host: a\ndb:\n  port: 7\n"),
+        ("db: {port: 1, port: 2}\n", "db: {port: 1, port: 7}\n"),
+        ("db: {port: 1, Port: 2}\n", "db: {port: 7, Port: 2}\n"),
+        ("db.port: 1\ndb: {port: 2}\n", "db.port: 7\ndb: {port: 2}\n"),
+    ] {
+        let directory = Directory::with(before);
+        assert_eq!(shop(&directory).set("db.port", 7).await.expect(before).db.port, 7);
+        assert_eq!(directory.read(), after);
+    }
+}
+
+#[tokio::test]
+async fn a_write_that_would_lose_text_that_is_not_read_is_refused_with_its_line() {
+    for (text, line) in [
+        ("---\n# A header.\n---\ndb: {port: 1}\n", "line 3"),
+        ("{}\ndb: {port: 1}\n", "line 2"),
+        ("common: &common {port: 1}\ndb:\n  port: 2\n  <<: *common\n", "line 3"),
+        ("db: {host: a}\nDB: {port: 1}\n", "line 2"),
+        // The editor cannot change a file with these line endings.
+        ("workers: 1\rworkers: 2\r", "line 2"),
+    ] {
+        let directory = Directory::with(text);
+        let manager = shop(&directory);
+        let update = |shop: &Shop| Shop { db: Database { port: 7, ..shop.db.clone() }, ..shop.clone() };
+        for written in [manager.set("db.port", 7).await, manager.update(update).await] {
+            let error = written.expect_err(text);
+            assert!(error.kind() == ErrorKind::Malformed && error.to_string().contains(line), "{text:?}: {error}");
+            assert_eq!(directory.read(), text);
+        }
+    }
+}
+
+#[tokio::test]
+async fn unset_deletes_no_value_that_is_not_read() {
+    for text in ["db: {port: 1}\ndb: {port: 2}\n", "db: {host: a, host: b}\n", "db: {port: 1, Port: 2}\n"] {
+        let directory = Directory::with(text);
+        let error = shop(&directory).unset("db").await.expect_err(text);
+        assert!(error.kind() == ErrorKind::Malformed && error.to_string().contains("line 1"), "{text:?}: {error}");
+        assert_eq!(directory.read(), text);
+    }
+}
+
+#[tokio::test]
+async fn two_spellings_of_a_field_get_one_warning_with_both_lines() {
+    for (text, expected) in [
+        ("max_conns: 1\nmax-conns: 2\n", r#""max-conns" in line 2 and "max_conns" in line 1"#),
+        ("db.port: 1\ndb:\n  port: 2\n", r#""db.port" in line 3 and "db\.port" in line 1"#),
+        ("db: {host: a}\nDB: {port: 1}\n", r#""DB" in line 2 and "db" in line 1"#),
+        ("db: {host: a}\nDB.port: 1\n", r#""DB\.port" in line 2 and "db" in line 1"#),
+        ("limits.a: 1\nlimits:\n  a: 2\n", r#""limits.a" in line 3 and "limits\.a" in line 1"#),
+        ("replicas:\n- {}\n- port: 1\n  Port: 2\n", r#""replicas.1.Port" in line 4 and "replicas.1.port" in line 3"#),
+    ] {
+        assert_one_warning(text, expected).await;
+    }
+}
+
+#[tokio::test]
+async fn a_name_that_has_slipped_by_one_level_gets_one_warning() {
+    for (text, expected) in [
+        ("db:\nhost: a\n", r#"line 2: "host" is ignored: if "db.host" is meant"#),
+        ("db:\n  host: a\n  workers: 8\n", r#"line 3: "db.workers" is ignored: if "workers" is meant"#),
+        ("DB:\n  host: a\n  tls:\n    cert: c\n", r#"line 3: "db.tls" is ignored: if "tls" is meant"#),
+        ("tls:\ncert: c\n", r#"line 2: "cert" is ignored: if "tls.cert" is meant"#),
+        ("replicas:\n- host: a\n  workers: 8\n", r#"line 3: "replicas.0.workers" is ignored: if "workers" is meant"#),
+    ] {
+        assert_one_warning(text, expected).await;
+    }
+}
+
+#[tokio::test]
+async fn a_correct_file_gets_no_warning() {
+    for text in [
+        "db.port: 1\ndb: {host: a}\nMax-Conns: 2\n",
+        "limits: {a-b: 1, a_b: 2, A_B: 3, workers: 4}\n",
+        "mailer: {host: a, workers: 2, Workers: 3}\n",
+        "host: {name: of another program}\n",
+        "host: for another program\ndb: {host: a}\n",
+        "port: &port 1\nmailer: {port: *port}\n",
+        "common: &common {port: 1, workers: 2}\ndb:\n  <<: *common\n  port: 2\n",
+        "common: &common {port: 1}\ndb:\n  port: 1\n  <<: *common\n",
+        "  db: {host: a}\n  workers: 2\n",
+    ] {
+        assert_eq!(warnings_about(text).await, [""; 0], "{text:?}");
+    }
+}
+
+#[tokio::test]
+async fn a_watch_names_a_new_line_of_an_overlay_that_changes_nothing() {
+    let (log, base, overlay) = (capture_warnings(), Directory::with("{}"), Directory::with("db.port: 1\n"));
+    let source = FileSource::new(overlay.path(), "app").expect("a source");
+    let manager = Manager::new("app", json!({"db": {"port": 0}})).path(base.path()).overlay(source);
+    manager.start_watch().await.expect("a watch");
+    overlay.write("db.port: 1\ndb: {port: 2}\n");
+    eventually(WAIT_TIMEOUT, "the warning", async || log.lines(&["WARN", "two spellings"]).pop()).await;
+    assert_eq!(*manager.get(), json!({"db": {"port": 1}}));
+}
