@@ -5,6 +5,7 @@
 //! Python library, which an application written in Rust does not see. A forked child starts without listeners.
 
 use std::fmt::{self, Write};
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, Once, Weak};
 
 use tracing::field::{Field, Visit};
@@ -57,6 +58,7 @@ pub struct LogRecord {
 pub struct Log {
     max_level: LogLevel,
     records: RingBuffer<LogRecord>,
+    warning_count: AtomicU64,
 }
 
 struct Listener {
@@ -70,7 +72,7 @@ static LISTENERS: PerProcess<Mutex<Vec<Listener>>> = PerProcess::new();
 impl Log {
     /// Creates a log for records up to `max_level`. It stays empty until [`listen`](Log::listen) is called.
     pub fn new(max_level: LogLevel) -> Arc<Self> {
-        Arc::new(Self { max_level, records: RingBuffer::new(CAPACITY) })
+        Arc::new(Self { max_level, records: RingBuffer::new(CAPACITY), warning_count: AtomicU64::new(0) })
     }
 
     /// Starts to receive records, until it is dropped. `wake` is called when the first record arrives, and at most
@@ -90,6 +92,11 @@ impl Log {
         let Some(listeners) = LISTENERS.get_if_created() else { return false };
         let listeners = locked(listeners);
         listeners.iter().any(|listener| listener.log.upgrade().is_some_and(|log| level <= log.max_level))
+    }
+
+    /// How many warnings and errors it has received so far.
+    pub fn warning_count(&self) -> u64 {
+        self.warning_count.load(Ordering::Relaxed)
     }
 
     /// Takes up to `max` records. Also returns how many were dropped before them.
@@ -120,6 +127,7 @@ impl Subscriber for LogSubscriber {
             let Some(log) = listener.log.upgrade() else { return false };
             if level <= log.max_level {
                 let record = record.get_or_insert_with(|| format_record(level, event)).clone();
+                log.warning_count.fetch_add((level <= LogLevel::Warn).into(), Ordering::Relaxed);
                 if log.records.push(record) {
                     (listener.wake)();
                 }

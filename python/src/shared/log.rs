@@ -47,6 +47,11 @@ impl Log {
         })
     }
 
+    /// How many warnings and errors were logged so far. 0 in a forked child.
+    fn warning_count(&self) -> u64 {
+        self.0.get("log.warning_count").map_or(0, |inner| inner.log.warning_count())
+    }
+
     /// Ends the log. `take` still returns the remaining records.
     fn close(&self) {
         if let Ok(inner) = self.0.get("log.close") {
