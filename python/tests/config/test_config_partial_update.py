@@ -2,10 +2,10 @@
 
 import pytest
 
-from gocore_etcd import config
+from gocore_etcd import InvalidArgumentError, config
 
 pytest.importorskip("pydantic")
-from pydantic import BaseModel
+from pydantic import BaseModel, Field
 from pydantic_settings import BaseSettings
 
 
@@ -40,3 +40,31 @@ def test_such_a_class_can_be_a_section(tmp_path):
         shop: Shop = Shop()
 
     assert config.Manager("shop", Outer, path=tmp_path).read().model_dump() == Outer().model_dump()
+
+
+def test_the_sections_of_a_section_are_updated_too(tmp_path, monkeypatch):
+    class Storage(BaseModel):
+        database: Database = Database(host="db.test")
+        retries: int = 3
+
+    class Deep(Shop):
+        storage: Storage = Storage(database=Database(port=1))
+
+    monkeypatch.setenv("SHOP_STORAGE__DATABASE__USER", "other")
+    manager = config.Manager("shop", Deep, path=tmp_path)
+    manager.set("storage.retries", 4)
+    assert manager.read().storage.model_dump() == {
+        "database": {"host": "localhost", "port": 1, "user": "other"},
+        "retries": 4,
+    }
+
+
+def test_a_field_of_a_section_that_is_read_by_another_alias_is_still_refused(tmp_path):
+    class Cache(BaseModel):
+        size: int = Field(1, validation_alias="read_as", serialization_alias="written_as")
+
+    class Aliased(Shop):
+        cache: Cache = Cache()
+
+    with pytest.raises(InvalidArgumentError, match=r"cache\.\w+: is written but not read"):
+        config.Manager("shop", Aliased, path=tmp_path)
