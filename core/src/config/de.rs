@@ -16,7 +16,7 @@ use serde::de::{DeserializeOwned, Deserializer, Error as _, Expected, Unexpected
 use super::json;
 use super::raw_value::{RawMap, RawValue};
 use super::value::{Map, Value};
-use access::{Items, Variant};
+use access::Variant;
 use entries::Entries;
 use fields::Fields;
 pub(crate) use mismatch::{Cause, Mismatch};
@@ -194,7 +194,7 @@ impl<'de> Deserializer<'de> for Node<'de> {
             Kind::Uint(value) => visitor.visit_u64(value),
             Kind::Float(value) => visitor.visit_f64(value),
             Kind::Text(value) => visitor.visit_borrowed_str(value),
-            Kind::List(items) => visitor.visit_seq(Items { items: items.iter(), index: 0, recorder: self.recorder }),
+            Kind::List(items) => access::visit_list(items, self.recorder, visitor),
             Kind::Map(map) if map.is_overridden_by_null => visitor.visit_unit(),
             Kind::Map(map) => visitor.visit_map(Entries::new(map, self.recorder)),
         }

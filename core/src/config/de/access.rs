@@ -7,10 +7,26 @@ use super::{Cause, Kind, Mismatch, Node, Recorder, fields};
 use crate::config::raw_value::{RawMap, RawValue};
 use crate::config::value::Map;
 
-pub(super) struct Items<'de> {
-    pub(super) items: std::slice::Iter<'de, RawValue>,
-    pub(super) index: usize,
-    pub(super) recorder: Recorder<'de>,
+/// Deserializes a list. The type must take all items: an array or a tuple stops asking when it is full.
+pub(super) fn visit_list<'de, V: Visitor<'de>>(
+    list: &'de [RawValue],
+    recorder: Recorder<'de>,
+    visitor: V,
+) -> Result<V::Value, Mismatch> {
+    let mut items = Items { items: list.iter(), index: 0, recorder };
+    let value = visitor.visit_seq(&mut items)?;
+    let (taken, found) = (items.index, list.len());
+    if taken < found {
+        let what = format!("expected a list of length {taken}, found one of length {found}");
+        return Err(Mismatch::new(Cause::Other, what));
+    }
+    Ok(value)
+}
+
+struct Items<'de> {
+    items: std::slice::Iter<'de, RawValue>,
+    index: usize,
+    recorder: Recorder<'de>,
 }
 
 impl<'de> SeqAccess<'de> for Items<'de> {

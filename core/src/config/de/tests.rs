@@ -243,3 +243,34 @@ fn values_that_look_like_the_mask_do_not_make_a_message_grow() {
     let error = read::<HashMap<String, Origins>>(r#"{"origins":["*","*","*"]}"#).unwrap_err();
     assert!(error.ends_with("origins: refused: ***"), "{error}");
 }
+
+#[test]
+fn an_array_or_tuple_refuses_more_items_than_it_has_room_for() {
+    #[derive(Debug, PartialEq, Deserialize)]
+    struct Point(u8, u8);
+    #[derive(Debug, PartialEq, Deserialize)]
+    enum Shape {
+        Line(u8, u8),
+    }
+    #[derive(Debug, Default, PartialEq, Deserialize)]
+    #[serde(default)]
+    struct Fixed {
+        array: [u8; 2],
+        tuples: Vec<(u8, u8)>,
+        point: Option<Point>,
+        shape: Option<Shape>,
+    }
+    let table = [
+        (r#"{"array":ITEMS}"#, "array"),
+        (r#"{"tuples":[[1,2],ITEMS]}"#, "tuples[1]"),
+        (r#"{"point":ITEMS}"#, "point"),
+        (r#"{"shape":{"Line":ITEMS}}"#, "shape.Line"),
+    ];
+    for (json, path) in table {
+        let with = |items| read::<Fixed>(&json.replace("ITEMS", items));
+        assert_ne!(with("[1,2]").unwrap(), Fixed::default());
+        assert!(with("[1]").unwrap_err().contains(path));
+        let error = with(r#"[1,2,"hunter2",4]"#).unwrap_err();
+        assert!(error.ends_with(&format!(" {path}: expected a list of length 2, found one of length 4")), "{error}");
+    }
+}
