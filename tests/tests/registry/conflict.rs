@@ -110,3 +110,25 @@ async fn a_paused_registration_is_out_of_the_status_only_while_a_later_one_runs(
     usual.resume().await.expect("resume");
     until_status_lists(&client, "registered").await;
 }
+
+#[tokio::test]
+async fn a_paused_registration_leaves_the_key_to_an_earlier_one_until_it_resumes() {
+    let server = Server::plain().await;
+    let (client, etcd) = (client_of(&server).await, server.client().await);
+    let earlier = client.register(billing_descriptor("earlier:1"), LONG_TTL).await.expect("register");
+    earlier.pause().await.expect("pause");
+    let later = client.register(billing_descriptor("later:2"), LONG_TTL).await.expect("register");
+    later.pause().await.expect("pause");
+    earlier.resume().await.expect("resume");
+
+    let revision = async || etcd.kv_client().get(KEY, None).await.expect("get").header().expect("header").revision();
+    let resumed_at = revision().await;
+    // Nothing may happen, also after the registrations have begun to watch their key.
+    tokio::time::sleep(std::time::Duration::from_millis(500)).await;
+    assert_eq!(revision().await, resumed_at);
+    assert_eq!(stored_value_and_lease(&etcd).await.expect("it is there").1, earlier.lease_id());
+
+    later.resume().await.expect("resume");
+    until_state(&earlier, RegistrationState::Conflict).await;
+    assert_eq!(stored_value_and_lease(&etcd).await.expect("it is there").1, later.lease_id());
+}
