@@ -4,6 +4,8 @@ use std::borrow::Cow;
 use std::fmt;
 use std::net::Ipv6Addr;
 
+const LIST_ADVICE: &str = "a list of endpoints is written as host1:2379,host2:2379";
+
 /// The address of a member. Displayed as `http://host:port` or `https://host:port`.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(crate) struct Address {
@@ -32,21 +34,27 @@ impl Address {
         if text.is_empty() {
             return Err("the item is empty: remove it, or the separator beside it".to_string());
         }
+        // The text before an @ may be a password, so it is neither accepted nor repeated in the message.
+        if text.contains('@') {
+            return Err("must not contain a user; user name and password are settings of their own".to_string());
+        }
+        check_list_notation(text)?;
         let (tls, authority) = match text.split_once("://") {
             None => (default_tls, text),
             Some((scheme, rest)) if scheme.eq_ignore_ascii_case("http") => (false, rest),
             Some((scheme, rest)) if scheme.eq_ignore_ascii_case("https") => (true, rest),
             Some(_) => return Err("the scheme must be http or https".to_string()),
         };
-        // The text before an @ may be a password, so it is neither accepted nor repeated in the message.
-        if authority.contains('@') {
-            return Err("must not contain a user; user name and password are settings of their own".to_string());
+        if authority.split_once("://").is_some_and(|(before, _)| !before.contains(['/', '?', '#'])) {
+            return Err("has more than one scheme: write http:// or https:// only once".to_string());
         }
         let authority = authority.strip_suffix('/').unwrap_or(authority);
         if authority.contains(['/', '?', '#']) {
             return Err("must not contain a path, query or fragment".to_string());
         }
-        let (host, port) = authority.rsplit_once(':').ok_or("the port is missing")?;
+        // The colons of an IPv6 address start no port.
+        let host_and_port = authority.rsplit_once(':').filter(|(_, port)| !port.ends_with(']'));
+        let (host, port) = host_and_port.ok_or("the port is missing")?;
         check_host(host)?;
         check_port(port)?;
         Ok(Self { tls, authority: authority.to_ascii_lowercase() })
@@ -56,6 +64,30 @@ impl Address {
 impl fmt::Display for Address {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}://{}", if self.tls { "https" } else { "http" }, self.authority)
+    }
+}
+
+/// Refuses what remains of a list that is written as in JSON, in a shell or in etcdctl's help. The other checks would
+/// blame the scheme or the host for it.
+fn check_list_notation(text: &str) -> Result<(), String> {
+    let problem = if text.contains(['"', '\'']) {
+        "must not contain quotes"
+    } else if text.contains(char::is_whitespace) {
+        "must not contain spaces"
+    } else if without_host_in_brackets(text).iter().any(|part| part.contains(['[', ']'])) {
+        "brackets are only for an IPv6 address, as in [::1]:2379"
+    } else {
+        return Ok(());
+    };
+    Err(format!("{problem}; {LIST_ADVICE}"))
+}
+
+/// The text before and after a host in brackets, which is followed by a port or is an IPv6 address. Else all of it.
+fn without_host_in_brackets(text: &str) -> [&str; 2] {
+    let parts = text.rsplit_once('[').and_then(|(before, rest)| Some((before, rest.split_once(']')?)));
+    match parts {
+        Some((before, (host, after))) if after.starts_with(':') || host.parse::<Ipv6Addr>().is_ok() => [before, after],
+        _ => [text, ""],
     }
 }
 
