@@ -121,6 +121,36 @@ async fn a_connect_dropped_at_any_await_leaves_no_connection_and_no_key() {
 }
 
 #[tokio::test]
+async fn a_forwarded_port_with_nothing_behind_it_gets_a_hint() {
+    let gets_hint = async |scheme: &str, resets: bool| {
+        let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.expect("a port");
+        let endpoint = format!("{scheme}://{}", listener.local_addr().expect("its address"));
+        let close_all = async {
+            loop {
+                let (mut stream, _) = listener.accept().await.expect("accept");
+                if resets {
+                    stream.set_zero_linger().expect("linger");
+                } else {
+                    // The client may have closed the connection already.
+                    let _ = tokio::io::AsyncReadExt::read(&mut stream, &mut [0; 4096]).await;
+                }
+            }
+        };
+        let (error, _) = tokio::select! {
+            failed = connect_error(ClientConfig::new([endpoint]).dial_timeout(DIAL_TIMEOUT + SLACK)) => failed,
+            () = close_all => unreachable!("it never ends"),
+        };
+        assert!(error.kind() == ErrorKind::Unavailable && error.to_string().contains("forwarded port"), "{error}");
+    };
+    tokio::join!(
+        gets_hint("http", false),
+        gets_hint("http", true),
+        gets_hint("https", false),
+        gets_hint("https", true)
+    );
+}
+
+#[tokio::test]
 async fn the_peer_port_and_https_to_a_server_without_tls_get_a_hint() {
     needs_etcd!("3.6.0", "a peer port that serves no clients");
     let server = Server::plain().await;

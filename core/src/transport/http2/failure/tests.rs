@@ -2,7 +2,9 @@
 
 use tower::BoxError;
 
-use super::{ConnectError, is_closed_by_peer, is_connect_error, is_handshake_error, is_refused_handshake, root_cause};
+use super::{
+    ConnectError, hint, is_closed_by_peer, is_connect_error, is_handshake_error, is_refused_handshake, root_cause,
+};
 
 #[test]
 fn a_refused_handshake_is_distinguished_from_an_interrupted_one() {
@@ -44,5 +46,29 @@ fn an_alert_about_a_certificate_says_that_it_is_the_clients() {
     }
     for other in ["received fatal alert: HandshakeFailure", "invalid peer certificate: UnknownIssuer"] {
         assert_eq!(cause(other.to_owned()), other);
+    }
+}
+
+#[test]
+fn a_closed_connection_gets_the_hint_of_a_forwarded_port_in_any_spelling() {
+    let closed = [
+        "stream closed because of a broken pipe",
+        "connection reset",
+        "Broken pipe (os error 32)",
+        "Connection reset by peer (os error 104)",
+    ];
+    for cause in closed {
+        assert!(
+            hint(cause, false).contains("forwarded port") && hint(cause, false).contains("expect https"),
+            "{cause}"
+        );
+        assert!(hint(cause, true).contains("forwarded port") && hint(cause, true).contains("certificate"), "{cause}");
+    }
+    for cause in ["tls handshake eof", "the server has reset the handshake"] {
+        assert!(hint(cause, true).contains("forwarded port") && hint(cause, true).contains("use http://"), "{cause}");
+    }
+    // Something has answered, or nothing has accepted the connection.
+    for cause in ["received corrupt message of type InvalidContentType", "Connection refused (os error 111)"] {
+        assert!(!hint(cause, true).contains("forwarded port"), "{cause}");
     }
 }
