@@ -175,6 +175,29 @@ print(os.wait()[1], loops_of(source))
     assert script.run(COUNTING + forking, *flags) == (0, "1 1\n2 2\n0 1\n", "")
 
 
+def test_a_forked_child_that_closes_an_inherited_connection_leaves_it_to_its_parent(script):
+    code = """
+import asyncio, os, socket
+from gocore_etcd import config
+ours, store = socket.socketpair()
+class Connected(config.CustomSource):
+    streams, request_timeout = None, 20
+    async def load(self):
+        self.streams = self.streams or await asyncio.open_connection(sock=ours)
+        asyncio.get_running_loop().call_soon(store.send, b"1\\n")
+        return {"a": int(await self.streams[0].readline())}
+source = Connected()
+manager = config.Manager("app", {"a": 0}, source=source)
+manager.read()
+if os.fork() == 0:
+    source.streams[1].close()
+    os._exit(0)
+print(os.wait()[1], manager.read(), flush=True)
+os._exit(0)
+"""
+    assert script.run(code, "-W", "ignore::DeprecationWarning") == (0, "0 {'a': 1}\n", "")
+
+
 def test_the_loop_works_with_gevent(script, require_package):
     require_package("gevent")
     code, out, err = script.run("from gevent import monkey; monkey.patch_all()" + COUNTING, within=60)
