@@ -67,8 +67,8 @@ def test_each_repeated_key_is_named(tmp_path, warnings_of):
 def test_a_slipped_name_and_a_second_spelling_are_named(tmp_path, warnings_of, defaults):
     read = config.Manager("shop", defaults, path=tmp_path).read
     for text, expected in [
-        ("db:\nhost: a\n", 'line 2: "host" is ignored: if "db.host" is meant'),
-        ("db:\n  host: a\n  max_conns: 8\n", 'line 3: "db.max_conns" is ignored: if "max_conns" is meant'),
+        ("db:\nhost: a\n", 'line 2: "host" is no known setting, but "db.host" is'),
+        ("db:\n  host: a\n  max_conns: 8\n", 'line 3: "db.max_conns" is no known setting, but "max_conns" is'),
         ("max_conns: 5\nmax-conns: 6\n", '"max-conns" in line 2 and "max_conns" in line 1 are two spellings'),
     ]:
         [warning] = warnings_of(text, read)

@@ -158,11 +158,14 @@ async fn two_spellings_of_a_field_get_one_warning_with_both_lines() {
 #[tokio::test]
 async fn a_name_that_has_slipped_by_one_level_gets_one_warning() {
     for (text, expected) in [
-        ("db:\nhost: a\n", r#"line 2: "host" is ignored: if "db.host" is meant"#),
-        ("db:\n  host: a\n  workers: 8\n", r#"line 3: "db.workers" is ignored: if "workers" is meant"#),
-        ("DB:\n  host: a\n  tls:\n    cert: c\n", r#"line 3: "db.tls" is ignored: if "tls" is meant"#),
-        ("tls:\ncert: c\n", r#"line 2: "cert" is ignored: if "tls.cert" is meant"#),
-        ("replicas:\n- host: a\n  workers: 8\n", r#"line 3: "replicas.0.workers" is ignored: if "workers" is meant"#),
+        ("db:\nhost: a\n", r#"line 2: "host" is no known setting, but "db.host" is"#),
+        ("db:\n  host: a\n  workers: 8\n", r#"line 3: "db.workers" is no known setting, but "workers" is"#),
+        ("DB:\n  host: a\n  tls:\n    cert: c\n", r#"line 3: "db.tls" is no known setting, but "tls" is"#),
+        ("tls:\ncert: c\n", r#"line 2: "cert" is no known setting, but "tls.cert" is"#),
+        (
+            "replicas:\n- host: a\n  workers: 8\n",
+            r#"line 3: "replicas.0.workers" is no known setting, but "workers" is"#,
+        ),
     ] {
         assert_one_warning(text, expected).await;
     }
@@ -175,6 +178,8 @@ async fn a_correct_file_gets_no_warning() {
         "limits: {a-b: 1, a_b: 2, A_B: 3, workers: 4}\n",
         "mailer: {host: a, workers: 2, Workers: 3}\n",
         "host: {name: of another program}\n",
+        "db: {workers: of another program}\n",
+        "port: 80\ndb: {port: 1}\nreplicas: [{host: a}]\n",
         "host: for another program\ndb: {host: a}\n",
         "port: &port 1\nmailer: {port: *port}\n",
         "common: &common {port: 1, workers: 2}\ndb:\n  <<: *common\n  port: 2\n",

@@ -1,5 +1,6 @@
 //! Finds the names of a document that no field takes, and among them those that have slipped by one level. No I/O.
 
+use super::fields::Kind;
 use super::kinds::paths_without_field;
 use super::merge::with_key_spelling_of;
 use super::setup::Settings;
@@ -74,33 +75,37 @@ impl<'a> UnusedNames<'a> {
         }
     }
 
-    /// The keys of the sections of the map at `keys` that may have a field `name`. Of a list, that is its last item.
+    /// The keys of the sections of the map at `keys` that may have a field `name`.
     fn sections_with(&self, keys: &[String], name: &str) -> Vec<Vec<String>> {
         let fields =
             if keys.is_empty() { Some(self.fields) } else { value_at(self.fields, keys).and_then(Node::entries) };
         let section = |(key, field): (&String, &Value)| {
-            let mut keys = [keys, std::slice::from_ref(key)].concat();
-            match (field, value_at(&self.document.entries, &keys)) {
-                (Value::Map(fields), _) if resolve_key(name, fields).is_some() => {}
-                (_, Some(RawValue::List(items))) => {
-                    items.last()?.entries()?;
-                    keys.push((items.len() - 1).to_string());
-                }
+            let keys = [keys, std::slice::from_ref(key)].concat();
+            let may_have_name = match field {
+                Value::Map(fields) => resolve_key(name, fields).is_some(),
                 // Only the type knows the fields of an optional section that has lost all its lines.
-                (Value::Null, Some(value)) if value.is_omitted() => {}
-                _ => return None,
-            }
-            Some(keys)
+                Value::Null => value_at(&self.document.entries, &keys).is_some_and(RawValue::is_omitted),
+                _ => false,
+            };
+            may_have_name.then_some(keys)
         };
         fields.into_iter().flatten().filter_map(section).collect()
     }
 
-    /// Whether the document leaves a field unset, and `value` is a section only if the field's default is one.
+    /// Whether the document leaves a field unset, and `value` fits the field's default.
     fn would_take(&self, field: &[String], value: &RawValue) -> bool {
         let path = Path::of(field);
         let is_set = path.find(&self.document.entries, Matching::Loose).is_some_and(|(_, set)| !set.is_omitted());
         let default = path.find(self.settings.defaults.nested(), Matching::Loose).filter(|(_, it)| !it.is_null());
-        !is_set && default.is_none_or(|(_, default)| default.entries().is_some() == value.entries().is_some())
+        !is_set && default.is_none_or(|(_, default)| fits(value, default))
+    }
+}
+
+/// A section fits only a section. A string fits where it would as an environment variable.
+fn fits(value: &RawValue, default: &Value) -> bool {
+    match value.as_str() {
+        Some(text) => Kind::of(default).parse(text).is_ok(),
+        None => value.entries().is_some() == default.entries().is_some(),
     }
 }
 

@@ -7,7 +7,7 @@ use granit_parser::{ErrorKind, ScanError};
 use super::YamlError;
 
 pub(super) const TEXT_AFTER_DOCUMENT: &str = "the settings have ended before this place: the first line may be \
-    indented, or a closing bracket or '...' may come too early";
+    indented, a closing bracket or '...' may come too early, or this is INI or TOML instead of `name: value`";
 pub(super) const UNKNOWN_ANCHOR: &str = "'*' refers to an anchor ('&name') that is not defined above: if it belongs to \
     the value, put the value in quotes";
 pub(super) const COLLECTION_AS_KEY: &str = "a list or a map cannot be a key: if this is a template's placeholder such \
@@ -40,10 +40,10 @@ fn hint(kind: &ErrorKind) -> Option<&'static str> {
         Kind::InvalidIndentation
         | Kind::InvalidBlockScalarIndent
         | Kind::InvalidFlowScalarIndent
-        | Kind::InvalidQuotedScalarIndent
-        | Kind::CommentInterceptedScalar => {
+        | Kind::InvalidQuotedScalarIndent => {
             "check the indentation of this line, and whether a quote or bracket above it is still open"
         }
+        Kind::CommentInterceptedScalar => "check the indentation of the line after this comment",
         Kind::UnexpectedCharacter { character } if character.is_control() => {
             "an invisible control character: remove it"
         }
@@ -51,6 +51,7 @@ fn hint(kind: &ErrorKind) -> Option<&'static str> {
         | Kind::MissingAnchorOrAliasName
         | Kind::UndeclaredTagHandle
         | Kind::InvalidTagTerminator
+        | Kind::InvalidTagEscape
         | Kind::MappingKeyNotAllowed
         | Kind::ExpectedNodeContent
         | Kind::UnexpectedEofBlockMapping

@@ -260,6 +260,7 @@ fn the_error_for_an_everyday_mistake_names_it_and_no_value() {
         ("a:hush\nb: 1\n", 2, "lacks a space"),
         ("a:\n  b: hush\n   c: 1\n", 3, "indentation"),
         ("a:\n  b: hush\n c: 1\n", 3, "indentation"),
+        ("a:\n  b: hush # note\n   c: 1\n", 2, "indentation of the line after"),
         ("a: {{ hush }}\n", 1, "placeholder"),
         ("a:\n  - *.hush\n", 2, "in quotes"),
         ("a: @hush\n", 1, "in quotes"),
