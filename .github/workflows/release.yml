@@ -35,15 +35,15 @@ jobs:
       - name: Install and use the packages, also those for Arm and musl
         run: cargo xtask test --all --test dist
         env:
-          GOCORE_ETCD_DIST: target/dist
+          GOCORE_ETCD_DIST: target/artifacts
       - name: Check what the registries will get
         run: |
-          pipx run twine check target/dist/gocore_etcd*.whl
+          pipx run twine check target/artifacts/gocore_etcd*.whl
           cargo publish --dry-run --locked --allow-dirty --package gocore-etcd-core
       - uses: actions/upload-artifact@v6
         with:
           name: linux
-          path: target/dist
+          path: target/artifacts
           overwrite: true
 
   macos:

@@ -13,7 +13,7 @@ pub(crate) struct Options {
     /// The profile of cargo
     #[arg(long, default_value = "release")]
     profile: String,
-    /// Where to put the files. Other files in it stay [default: target/dist]
+    /// Where to put the files. Other files in it stay [default: target/artifacts]
     #[arg(long, value_name = "DIR")]
     out: Option<PathBuf>,
     /// Only these platforms
@@ -26,7 +26,8 @@ pub(crate) fn platform_parser() -> impl TypedValueParser<Value = Platform> {
 }
 
 pub(crate) fn run(options: Options) -> Result<()> {
-    let out = options.out.unwrap_or_else(|| paths::target().join("dist"));
+    // Not `dist`: cargo builds the profile of that name there.
+    let out = options.out.unwrap_or_else(|| paths::target().join("artifacts"));
     let platforms = if options.platforms.is_empty() { &Platform::ALL[..] } else { &options.platforms };
     for file in dist::make(platforms, &options.profile, &out)? {
         println!("{}", file.display());
