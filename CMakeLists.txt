@@ -21,7 +21,8 @@ file(STRINGS "${manifest}" oldest_rust REGEX "^rust-version = ")
 string(REGEX MATCH "[0-9.]+" oldest_rust "${oldest_rust}")
 
 project(gocore_etcd LANGUAGES NONE)
-set(GOCORE_ETCD_PROFILE release CACHE STRING "cargo's profile for gocore_etcd: release, or dev for a quicker build")
+set(GOCORE_ETCD_PROFILE release CACHE STRING
+  "cargo's profile for gocore_etcd: release, dist for a smaller and faster library, or dev for a quicker build")
 
 set(advice "the archive of a release, which needs no Rust: FetchContent_Declare(gocore_etcd URL <the archive>)")
 if(CMAKE_CROSSCOMPILING)

@@ -11,7 +11,7 @@ use gocore_etcd_release::{dist, paths};
 #[group(skip)]
 pub(crate) struct Options {
     /// The profile of cargo
-    #[arg(long, default_value = "release")]
+    #[arg(long, default_value = dist::PROFILE)]
     profile: String,
     /// Where to put the files. Other files in it stay [default: target/artifacts]
     #[arg(long, value_name = "DIR")]

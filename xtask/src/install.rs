@@ -15,7 +15,8 @@ pub(crate) struct Options {
     /// Put the prefix below this directory
     #[arg(long, value_name = "DIR")]
     destdir: Option<PathBuf>,
-    /// The profile of cargo. `dev` is unoptimized, and shares its build with the demo and the tests
+    /// The profile of cargo. `dist` takes longer to build, and is smaller and faster. `dev` is unoptimized, and shares
+    /// its build with the demo and the tests
     #[arg(long, default_value = "release")]
     profile: String,
     /// With the profile `dev`, build only the library, without sharing the build

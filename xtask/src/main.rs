@@ -90,7 +90,7 @@ fn main() -> ExitCode {
         Command::Install(options) => install::run(&options),
         Command::Wheel(options) => wheel::run(&options),
         Command::Dist(options) => dist::run(options),
-        Command::Bench(_) => run::program("bench", "bench", &typed_args()),
+        Command::Bench(_) => run::program("bench", gocore_etcd_release::dist::PROFILE, &typed_args()),
     };
     outcome.map_or_else(failure, |()| ExitCode::SUCCESS)
 }

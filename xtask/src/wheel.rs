@@ -6,7 +6,7 @@ use anyhow::Result;
 use gocore_etcd_release::paths::workspace;
 use gocore_etcd_release::platform::Platform;
 use gocore_etcd_release::python::{self, Python};
-use gocore_etcd_release::site;
+use gocore_etcd_release::{dist, site};
 
 use crate::run::run_command;
 
@@ -26,12 +26,14 @@ pub(crate) fn run(options: &Options) -> Result<()> {
     if chosen.is_empty() {
         println!("{}", python::sdist(&out)?.display());
         if cfg!(target_os = "macos") {
-            println!("{}", python::wheel("release", &out)?.display());
+            println!("{}", python::wheel(dist::PROFILE, &out)?.display());
             return Ok(());
         }
     }
     for &platform in if chosen.is_empty() { &Platform::ALL[..] } else { chosen } {
-        python::portable_wheels(platform, "release", &out)?.iter().for_each(|wheel| println!("{}", wheel.display()));
+        for wheel in python::portable_wheels(platform, dist::PROFILE, &out)? {
+            println!("{}", wheel.display());
+        }
     }
     Ok(())
 }

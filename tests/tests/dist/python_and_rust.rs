@@ -88,6 +88,21 @@ fn auditwheel_accepts_every_wheel_for_glibc() {
 }
 
 #[test]
+fn the_sdist_has_the_profiles_of_the_workspace() {
+    if skips_long_test_outside_ci("the profiles of the sdist") {
+        return;
+    }
+    needs!(Python);
+    let name = format!("gocore_etcd-{}", dist::VERSION);
+    let mut tar = std::process::Command::new("tar");
+    tar.arg("xOf").arg(packages_dir().join(format!("{name}.tar.gz"))).arg(format!("{name}/Cargo.toml"));
+    let packed = String::from_utf8(run_checked(&mut tar).stdout).expect("text");
+    let manifest = fs::read_to_string(root().join("Cargo.toml")).expect("it is committed");
+    let profiles = &manifest[manifest.find("[profile.").expect("a profile")..];
+    assert!(profiles.contains("[profile.dist]") && packed.contains(profiles), "{packed}");
+}
+
+#[test]
 fn the_checksums_name_every_file() {
     if skips_long_test_outside_ci("the checksums of a release") {
         return;

@@ -1,4 +1,4 @@
-//! Builds what the benchmark processes need: the C library and the Python package as users get them, and other Python
+//! Builds what the benchmark processes need: the C library and the Python package as a release has them, and other Python
 //! packages for etcd, each in its own environment. The other packages come from PyPI; only the benchmark uses them.
 
 use std::fs;
@@ -6,8 +6,8 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use anyhow::{Context, Result};
-use gocore_etcd_release::library;
 use gocore_etcd_release::python::{Python, wheel};
+use gocore_etcd_release::{dist, library};
 use gocore_etcd_tests::c::Library;
 
 use gocore_etcd_release::paths::workspace;
@@ -32,7 +32,7 @@ fn worker_source(name: &str) -> PathBuf {
 pub(crate) fn c(name: &str, shared: Option<&Path>) -> Result<PathBuf> {
     let shared = match shared {
         Some(path) => path.canonicalize().with_context(|| path.display().to_string())?,
-        None => library::build("release")?.shared,
+        None => library::build(dist::PROFILE)?.shared,
     };
     let program = directory().join(name);
     let library = Library::linked(&shared, &directory().join("lib"))?;
@@ -45,7 +45,7 @@ pub(crate) fn python() -> Result<Python> {
     let out = directory().join("wheel");
     // The directory must contain only the new wheel.
     let _ = fs::remove_dir_all(&out);
-    Python::of_machine().install(&wheel("release", &out)?, &directory().join("package"))
+    Python::of_machine().install(&wheel(dist::PROFILE, &out)?, &directory().join("package"))
 }
 
 /// A Python environment with one of the other packages for etcd ([`OTHER_PYTHON_CLIENTS`]). It is created once and then

@@ -19,6 +19,9 @@ mod deb_and_rpm;
 /// The version of everything in the release.
 pub const VERSION: &str = env!("CARGO_PKG_VERSION");
 
+/// Cargo's profile for the packages of a release, and for the benchmarks.
+pub const PROFILE: &str = "dist";
+
 /// The name of the checksum file.
 pub const CHECKSUMS_FILE: &str = "SHA256SUMS";
 
