@@ -8,7 +8,7 @@
 //! - [`python`]: wheels, the sdist and virtual environments
 //! - [`site`]: the manual and the reference as a web site
 //! - [`licences`]: the licences of the libraries that a package contains
-//! - [`platform`]: the platforms that packages are built for; [`zig`] links for them
+//! - [`platform`]: the platforms that packages are built for; [`zig`] links for them; `musl.rs` has the flags for musl
 //! - [`test_report`]: how tests tell `cargo xtask test` what they have skipped
 //! - [`cargo`], [`build_cache`], [`paths`]: running cargo, reusing what is up to date, the workspace's directories
 
@@ -19,6 +19,7 @@ pub mod dist;
 pub mod install;
 pub mod library;
 pub mod licences;
+mod musl;
 pub mod paths;
 pub mod platform;
 pub mod program;

@@ -7,6 +7,7 @@ use anyhow::Result;
 
 use crate::cargo::{build_files, cargo, remove_package_env};
 use crate::install::{Binutils, with_only_our_symbols, without_debug_symbols};
+use crate::musl;
 use crate::paths::workspace;
 use crate::platform::{Platform, host};
 use crate::zig::Zig;
@@ -56,7 +57,7 @@ pub fn build(profile: &str) -> Result<Library> {
         "dev" => cargo.arg("build").args(PACKAGE_ARGS),
         _ => cargo.arg("rustc").args(PACKAGE_ARGS).args(CRATE_TYPES),
     };
-    run_build(cargo, profile, host()?)
+    run_native_build(cargo, profile)
 }
 
 /// The unoptimized library that the demo and the tests use. Builds it, and their harness, if they have not.
@@ -65,7 +66,7 @@ pub fn build(profile: &str) -> Result<Library> {
 /// Why the build failed.
 pub fn of_workspace() -> Result<Library> {
     // With `--package`, cargo would choose other features, and compile the dependencies again.
-    run_build(cargo(&["build", "--locked", "--lib"]), "dev", host()?)
+    run_native_build(cargo(&["build", "--locked", "--lib"]), "dev")
 }
 
 /// Builds the library for all Linux distributions on `platform`: with glibc 2.28 or newer, or with musl.
@@ -77,6 +78,14 @@ pub fn build_for(platform: Platform, profile: &str) -> Result<Library> {
     let mut cargo = zig.rustc(platform)?;
     cargo.args(PACKAGE_ARGS).args(CRATE_TYPES);
     run_build(cargo, profile, platform.triple())?.stripped(&Binutils::from_rustup_and_zig(&zig)?)
+}
+
+/// Builds for cargo's default target, for which cargo has built this program too.
+fn run_native_build(mut cargo: Command, profile: &str) -> Result<Library> {
+    if cfg!(target_env = "musl") {
+        musl::link_dynamically(&mut cargo, musl::ANY_TARGET);
+    }
+    run_build(cargo, profile, host()?)
 }
 
 fn run_build(mut cargo: Command, profile: &str, target: String) -> Result<Library> {

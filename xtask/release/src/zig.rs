@@ -8,6 +8,7 @@ use std::process::Command;
 
 use anyhow::{Context, Result};
 
+use crate::musl;
 use crate::platform::Platform;
 use crate::python::Python;
 
@@ -44,9 +45,7 @@ impl Zig {
         self.build_for(platform, &mut cargo)?;
         cargo.arg("rustc");
         if platform.is_musl() {
-            // Rust links musl into everything by default. A shared library must use the musl of the program that loads
-            // it. maturin sets the same flag, so both share what they build.
-            cargo.args(["--config", &format!("target.{target}.rustflags=['-C', 'target-feature=-crt-static']")]);
+            musl::link_dynamically(&mut cargo, &target);
         } else {
             target += ".2.28";
         }
