@@ -25,8 +25,23 @@ set(GOCORE_ETCD_PROFILE release CACHE STRING
   "cargo's profile for gocore_etcd: release, dist for a smaller and faster library, or dev for a quicker build")
 
 set(advice "the archive of a release, which needs no Rust: FetchContent_Declare(gocore_etcd URL <the archive>)")
+# CMake sets CMAKE_CROSSCOMPILING whenever a toolchain file names a system, also if that is the host's own.
 if(CMAKE_CROSSCOMPILING)
-  message(FATAL_ERROR "gocore_etcd builds only for this machine. To cross-compile, use ${advice}")
+  set(host_processor "${CMAKE_HOST_SYSTEM_PROCESSOR}")
+  set(target_processor "${CMAKE_SYSTEM_PROCESSOR}")
+  if(NOT target_processor)
+    set(target_processor "${host_processor}")
+  endif()
+  foreach(name host_processor target_processor)
+    string(TOLOWER "${${name}}" ${name})
+    string(REPLACE amd64 x86_64 ${name} "${${name}}")
+    string(REPLACE arm64 aarch64 ${name} "${${name}}")
+  endforeach()
+  # A sysroot has the C library of another system, which cargo would not link with.
+  if(NOT CMAKE_SYSTEM_NAME STREQUAL CMAKE_HOST_SYSTEM_NAME OR NOT target_processor STREQUAL host_processor
+      OR CMAKE_SYSROOT)
+    message(FATAL_ERROR "gocore_etcd builds only for this machine. To cross-compile, use ${advice}")
+  endif()
 endif()
 find_program(GOCORE_ETCD_CARGO cargo)
 execute_process(COMMAND "${GOCORE_ETCD_CARGO}" --version OUTPUT_VARIABLE cargo_version ERROR_QUIET

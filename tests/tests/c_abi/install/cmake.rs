@@ -1,5 +1,6 @@
 //! The manual's lines for CMake, with the repository and with an archive's `CMakeLists.txt`.
 
+use std::env::consts::ARCH;
 use std::fs;
 use std::os::unix::fs::symlink;
 use std::path::{Path, PathBuf};
@@ -7,6 +8,7 @@ use std::process::Command;
 use std::time::SystemTime;
 
 use gocore_etcd_release::install::STATIC_LIBS;
+use gocore_etcd_release::platform::Platform;
 use gocore_etcd_tests::cargo::remove_package_env;
 use gocore_etcd_tests::skip::skips_long_test_outside_ci;
 use gocore_etcd_tests::{Server, documents, needs};
@@ -154,16 +156,29 @@ fn a_library_that_a_subdirectory_has_found_serves_the_whole_project() {
 #[test]
 fn without_cargo_or_for_another_machine_it_says_to_use_an_archive() {
     needs!(Program("cmake"));
-    for (setting, reason) in [
-        ("-DGOCORE_ETCD_CARGO=/nowhere/cargo", "needs cargo"),
+    for (settings, reason) in [
+        (&["-DGOCORE_ETCD_CARGO=/nowhere/cargo"][..], "needs cargo"),
         // As rustup's without a toolchain.
-        ("-DGOCORE_ETCD_CARGO=false", "needs cargo"),
-        ("-DCMAKE_SYSTEM_NAME=Linux", "cross-compile"),
+        (&["-DGOCORE_ETCD_CARGO=false"], "needs cargo"),
+        (&["-DCMAKE_SYSTEM_NAME=FreeBSD"], "cross-compile"),
+        (&["-DCMAKE_SYSTEM_NAME=Linux", "-DCMAKE_SYSTEM_PROCESSOR=riscv64"], "cross-compile"),
+        (&["-DCMAKE_SYSTEM_NAME=Linux", "-DCMAKE_SYSROOT=/"], "cross-compile"),
     ] {
         let project = Project::new("");
-        let output = project.configure_with(root(), &[setting]).output().expect("cmake runs");
+        let output = project.configure_with(root(), settings).output().expect("cmake runs");
         let message = String::from_utf8_lossy(&output.stderr).split_whitespace().collect::<Vec<_>>().join(" ");
         assert!(!output.status.success() && message.contains(reason) && message.contains("the archive"), "{message}");
+    }
+}
+
+#[test]
+fn a_toolchain_file_may_name_the_system_of_the_host() {
+    needs!(Linux, Program("cmake"));
+    for processor in ["", ARCH, Platform::of_machine().debian_architecture()] {
+        let project = Project::new("");
+        let toolchain = format!("set(CMAKE_SYSTEM_NAME Linux)\nset(CMAKE_SYSTEM_PROCESSOR {processor})\n");
+        fs::write(project.path("host.cmake"), toolchain).expect("written");
+        run_successfully(project.configure_with(root(), &["-DCMAKE_TOOLCHAIN_FILE=host.cmake"]));
     }
 }
 
