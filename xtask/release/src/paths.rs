@@ -6,6 +6,10 @@ use std::io;
 use std::os::fd::AsRawFd;
 use std::path::{Path, PathBuf};
 
+// Cargo reuses a build after the clone was copied or moved, although `CARGO_MANIFEST_DIR` has changed. It does track this
+// variable of `.cargo/config.toml`, and so compiles this crate again, and with it xtask and the tests.
+const _: Option<&str> = option_env!("GOCORE_ETCD_WORKSPACE");
+
 /// The root of the workspace.
 pub fn workspace() -> PathBuf {
     let crate_dir = Path::new(env!("CARGO_MANIFEST_DIR"));
