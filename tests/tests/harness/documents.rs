@@ -105,6 +105,17 @@ fn the_readme_of_the_crate_names_the_oldest_rust() {
     assert!(prose(Path::new("core/README.md")).contains(&oldest), "{oldest}");
 }
 
+/// Without `--locked`, this command ignores `Cargo.lock`, and takes versions that were never tested.
+#[test]
+fn cargo_install_is_always_shown_with_locked() {
+    for document in documents() {
+        let text = fs::read_to_string(root().join(&document)).expect("the document");
+        for arguments in text.split("cargo install ").skip(1) {
+            assert!(arguments.starts_with("--locked"), "{}", document.display());
+        }
+    }
+}
+
 #[test]
 fn the_page_on_errors_has_every_kind_once() {
     let page = prose(Path::new("docs/errors.md"));
