@@ -13,7 +13,7 @@ from .tree import BUILD, Tree
 # A new Rust may need a newer version, because the format of rustdoc's JSON changes.
 _VERSION = "0.51.0"
 _INSTALL_ROOT = CACHE / f"cargo-semver-checks-{_VERSION}"
-SEMVER_CHECKS = _INSTALL_ROOT / "bin/cargo-semver-checks"
+_SEMVER_CHECKS = _INSTALL_ROOT / "bin/cargo-semver-checks"
 
 _FAILURE = re.compile(r"^--- failure (\w+):(?s:.*?)^Failed in:\n((?:  .*\n)+)", re.MULTILINE)
 
@@ -24,7 +24,7 @@ def breaks(old: Tree, new: Tree) -> Iterator[str]:
     before, after = _rustdoc(old), _rustdoc(new)
     # By the version numbers, every release before 1.0 could break anything.
     options = ["--release-type=minor", "--color=never", f"--baseline-rustdoc={before}", f"--current-rustdoc={after}"]
-    result = run(SEMVER_CHECKS, "semver-checks", *options, check=False)
+    result = run(_SEMVER_CHECKS, "semver-checks", *options, check=False)
     failures = _FAILURE.findall(result.stdout)
     if result.returncode and not failures:
         raise failure(result)
@@ -38,7 +38,7 @@ def breaks(old: Tree, new: Tree) -> Iterator[str]:
 
 
 def _install() -> None:
-    if not SEMVER_CHECKS.exists():
+    if not _SEMVER_CHECKS.exists():
         print("compiling cargo-semver-checks from crates.io, once ...", file=sys.stderr)
         # Optimizing takes longer than all comparisons. `--debug` would still optimize the dependencies.
         quick = {"CARGO_PROFILE_RELEASE_OPT_LEVEL": "0", "CARGO_PROFILE_RELEASE_LTO": "off"}

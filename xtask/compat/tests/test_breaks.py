@@ -161,7 +161,6 @@ def write_crates(tree: Tree, *, library: str = "", usage: str = "") -> None:
     run("cargo", "generate-lockfile", cwd=tree.root)
 
 
-@pytest.mark.skipif(not rust.SEMVER_CHECKS.exists(), reason="`cargo xtask compat` has not installed its tool for Rust")
 @pytest.mark.usefixtures("build_lock")
 def test_breaks_in_rust_are_found_except_in_hidden_modules(old: Tree, new: Tree) -> None:
     library = """
