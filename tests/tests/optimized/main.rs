@@ -2,4 +2,5 @@
 //! program alone, and not beside tests with leases.
 
 mod headers;
+mod library;
 mod pip;
