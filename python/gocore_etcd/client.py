@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Self
 
 from ._errors import DeadlineExceededError
-from ._internal.shared import dispatch, lazy_imports
+from ._internal.shared import dispatch
 from ._internal.shared.block_exit import BlockExit
 from ._internal.shared.call import run_sync
 from ._time import DEFAULT, Timeout
@@ -15,14 +15,13 @@ from .config_source import WithConfigSources
 from .discovery import WithDiscovery
 from .election import WithElections
 from .job import WithJobs
+from .kv import Kv
 from .lease import WithLeases
 from .lock import WithLocks
 from .registry import WithRegistry
 
 if TYPE_CHECKING:
     from types import TracebackType
-
-    from .kv import Kv
 
 
 class Client(
@@ -92,7 +91,7 @@ class Client(
     @property
     def kv(self) -> Kv:
         """Access to keys and values. Keys are absolute; :meth:`key` builds one below the prefix."""
-        return lazy_imports.kv.Kv._of(self)  # noqa: SLF001
+        return Kv._of(self)  # noqa: SLF001
 
     def close(self, *, timeout: Timeout = DEFAULT) -> None:
         """Release locks and leaderships, deregister instances, and end all background tasks. Idempotent.

@@ -2,17 +2,12 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING
-
 from ._internal.client import ClientBase
 from ._internal.lease import calls
-from ._internal.shared import lazy_imports
 from ._internal.shared.call import run_sync
 from ._internal.shared.lock_like_sync import Losable
 from ._time import DEFAULT, Seconds, Timeout
-
-if TYPE_CHECKING:
-    from .leases import Leases
+from .leases import Leases
 
 
 class Lease(calls.LeaseBase, Losable):
@@ -44,7 +39,7 @@ class WithLeases(ClientBase):
     @property
     def leases(self) -> Leases:
         """Access to leases by their id, which are not renewed automatically. :meth:`lease` grants one that is."""
-        return lazy_imports.leases.Leases._of(self)  # noqa: SLF001
+        return Leases._of(self)  # noqa: SLF001
 
     def lease(self, ttl: Seconds, *, timeout: Timeout = DEFAULT) -> Lease:
         """Grant a lease, and keep it alive.

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 from ._internal.client import ClientBase
 from ._internal.kv.publication import retain_in_client
 from ._internal.registry import calls
-from ._internal.shared import lazy_imports
+from ._internal.registry.health_check import HealthCheck
 from ._internal.shared.call import run_sync
 from ._internal.shared.handlers import THREAD_RUNNER, is_async
 from ._internal.shared.releasable_sync import Releasable
@@ -166,7 +166,7 @@ class WithRegistry(ClientBase):
         ``--password``, and the command in an exception of ``subprocess``. A secret in any other form is logged.
 
         """
-        health = lazy_imports.health_check.HealthCheck(check, check_interval, check_timeout, check_failures)
+        health = HealthCheck(check, check_interval, check_timeout, check_failures)
         if check is not None and is_async(check):
             raise TypeError("check must be a plain function: an async one needs gocore_etcd.aio")
         start_check = partial(health.start, self, THREAD_RUNNER)

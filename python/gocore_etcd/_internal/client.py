@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Self
 
-from gocore_etcd import _native
+from gocore_etcd import _config, _native
 from gocore_etcd._errors import ClosedError, WrongContextError
-from gocore_etcd._internal.shared import dispatch, lazy_imports, lifetime, program
+from gocore_etcd._internal.shared import dispatch, lifetime, program
 from gocore_etcd._internal.shared.arguments import check_str
 from gocore_etcd._internal.shared.block_exit import OutageWaitTime
 from gocore_etcd._internal.shared.call import Call, unchanged_result
@@ -14,6 +14,7 @@ from gocore_etcd._internal.shared.kept_keys import KeptKeys
 from gocore_etcd._internal.shared.log import SingleWarning
 from gocore_etcd._internal.shared.running_work import RunningWork, Work
 from gocore_etcd._time import DEFAULT, USE_DEFAULT_TIMEOUT, wait_timeout_ns
+from gocore_etcd._txn import Range
 
 if TYPE_CHECKING:
     import os
@@ -23,7 +24,6 @@ if TYPE_CHECKING:
     from gocore_etcd._internal.shared.client_part import Parts
     from gocore_etcd._status import ClientStatus
     from gocore_etcd._time import Seconds, Timeout
-    from gocore_etcd._txn import Range
 
 
 class ClientBase:
@@ -52,20 +52,19 @@ class ClientBase:
         metric_labels: Mapping[str, str] | None = None,
     ) -> None:
         # Only the types are checked here. The Rust core checks the values, all at once.
-        config = lazy_imports.config
-        self._settings = config.Settings(
-            endpoints=config.endpoint_list(endpoints),
-            prefix=config.check_type("prefix", prefix, str, "str"),
-            username=config.check_type("username", username, str | None, "str"),
-            password=config.check_type("password", password, str | None, "str"),
-            dial_timeout=config.timeout_ns("dial_timeout", dial_timeout, longest=24 * 3600),
-            request_timeout=config.timeout_ns("request_timeout", request_timeout, longest=365 * 24 * 3600),
-            tls=config.tls_settings(tls),
-            auto_sync_interval=config.optional_ns("auto_sync_interval", auto_sync_interval),
-            lazy=config.check_type("lazy", lazy, bool, "bool"),
-            cache_dir=config.optional_path("cache_dir", cache_dir),
-            password_file=config.optional_path("password_file", password_file),
-            metric_labels=config.check_labels(metric_labels),
+        self._settings = _config.Settings(
+            endpoints=_config.endpoint_list(endpoints),
+            prefix=_config.check_type("prefix", prefix, str, "str"),
+            username=_config.check_type("username", username, str | None, "str"),
+            password=_config.check_type("password", password, str | None, "str"),
+            dial_timeout=_config.timeout_ns("dial_timeout", dial_timeout, longest=24 * 3600),
+            request_timeout=_config.timeout_ns("request_timeout", request_timeout, longest=365 * 24 * 3600),
+            tls=_config.tls_settings(tls),
+            auto_sync_interval=_config.optional_ns("auto_sync_interval", auto_sync_interval),
+            lazy=_config.check_type("lazy", lazy, bool, "bool"),
+            cache_dir=_config.optional_path("cache_dir", cache_dir),
+            password_file=_config.optional_path("password_file", password_file),
+            metric_labels=_config.check_labels(metric_labels),
         )
         self._kept_keys = KeptKeys()
         self._time_waited_in_outage = OutageWaitTime()
@@ -90,7 +89,7 @@ class ClientBase:
         ``below("user", "1")`` contains the keys below ``user/1/``, but none of ``user/10``. Without parts it contains
         every key below the prefix. To add options to the range, use ``dataclasses.replace(below, limit=100)``.
         """
-        return lazy_imports.txn.Range.prefix(self.key(*parts) + "/")
+        return Range.prefix(self.key(*parts) + "/")
 
     def status(self) -> ClientStatus:
         """Return the state of the client: its connection, the last error, and what it holds, such as locks.
@@ -117,9 +116,7 @@ class ClientBase:
             UnauthenticatedError: the client has no user.
 
         """
-        self._native_client("client.set_password").set_password(
-            lazy_imports.config.check_type("password", password, str, "str")
-        )
+        self._native_client("client.set_password").set_password(_config.check_type("password", password, str, "str"))
 
     def __repr__(self) -> str:
         state = "closed" if self._closing else "open" if self._handle else "not connected"

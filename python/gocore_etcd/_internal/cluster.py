@@ -5,14 +5,14 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Any
 
 from gocore_etcd import _native
-from gocore_etcd._internal.shared import lazy_imports
+from gocore_etcd._cluster import Member, MemberStatus
 from gocore_etcd._internal.shared.arguments import check_str
 from gocore_etcd._internal.shared.call import Call, discard_result, unchanged_result
 from gocore_etcd._internal.shared.client_part import ClientPart
 from gocore_etcd._time import Timeout, request_timeout_ns
+from gocore_etcd._txn import check_revision
 
 if TYPE_CHECKING:
-    from gocore_etcd._cluster import Member, MemberStatus
     from gocore_etcd._internal.client import ClientBase
 
 
@@ -40,7 +40,7 @@ class ClusterBase(ClientPart):
 
     def _compact(self, revision: int, timeout: Timeout) -> Call[None]:
         op, native = "cluster.compact", self._native
-        nanos, number = request_timeout_ns(op, timeout), lazy_imports.txn.check_revision(op, "revision", revision)
+        nanos, number = request_timeout_ns(op, timeout), check_revision(op, "revision", revision)
         return Call(op, lambda: _native.cluster_compact(native, nanos, number), discard_result)
 
 
@@ -62,10 +62,8 @@ def add_members(client: ClientBase) -> Call[None]:
 
 
 def _read_members(answer: list[Any]) -> list[Member]:
-    return [lazy_imports.cluster.Member(*fields) for fields in answer]
+    return [Member(*fields) for fields in answer]
 
 
 def _read_status(answer: list[Any]) -> list[MemberStatus]:
-    return [
-        lazy_imports.cluster.MemberStatus(lazy_imports.cluster.Member(*member), **fields) for member, fields in answer
-    ]
+    return [MemberStatus(Member(*member), **fields) for member, fields in answer]

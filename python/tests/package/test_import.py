@@ -7,19 +7,6 @@ import pytest
 
 import gocore_etcd
 
-ALLOWED_IMPORTS = {
-    "import gocore_etcd": "__future__, atexit, logging, typing",
-    "from gocore_etcd import Client, Lock": (
-        "__future__, _queue, contextvars, datetime, importlib, logging, math, threading, typing"
-    ),
-}
-"""What each statement may import from the standard library. Other modules, such as ``dataclasses``, take longer."""
-
-LAZY_MODULES = {
-    f"gocore_etcd.{name}" for name in ("_config", "_discovery", "_election", "_registry", "_txn", "config", "kv")
-}
-"""The modules with dataclasses, each of which takes a millisecond."""
-
 
 def run_python(code):
     run = subprocess.run([sys.executable, "-c", code], capture_output=True, text=True, check=False)
@@ -27,13 +14,15 @@ def run_python(code):
     return run.stdout.split()
 
 
-@pytest.mark.parametrize("statement", ALLOWED_IMPORTS)
-def test_the_import_loads_only_what_is_fast(statement):
-    # Types are quoted so that their modules need not be imported. In Python 3.15, `typing` imports more for the first.
-    before = f"import sys, {ALLOWED_IMPORTS[statement]}; typing.ForwardRef('Leader'); known = set(sys.modules)"
-    loaded = run_python(f"{before}; {statement}; print(*set(sys.modules) - known)")
-    assert [name for name in loaded if not name.startswith("gocore_etcd")] == []
-    assert LAZY_MODULES.isdisjoint(loaded)
+def test_the_import_loads_only_the_native_module():
+    before = "import sys, __future__, atexit, logging, typing; known = set(sys.modules)"
+    loaded = run_python(f"{before}; import gocore_etcd; print(*set(sys.modules) - known)")
+    assert sorted(loaded) == ["gocore_etcd", "gocore_etcd._native"]
+
+
+def test_the_public_names_load_neither_asyncio_nor_the_manager_of_settings():
+    loaded = run_python("import sys; from gocore_etcd import *; print(*sys.modules)")
+    assert {"asyncio", "gocore_etcd.aio", "gocore_etcd.config"}.isdisjoint(loaded)
 
 
 def test_nothing_is_imported_after_the_first_client_was_created(script):

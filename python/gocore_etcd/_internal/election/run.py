@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import logging
+import random
 from typing import Final
 
 from gocore_etcd._errors import EtcdError, LostError
@@ -27,8 +28,6 @@ class Backoff:
         if run_duration >= _MAX_PAUSE:
             self._next = _MIN_PAUSE
             return 0.0
-        import random  # noqa: PLC0415 - importing it takes a millisecond
-
         pause, self._next = self._next, min(2 * self._next, _MAX_PAUSE)
         return min(pause * random.uniform(0.9, 1.1), _MAX_PAUSE)  # noqa: S311
 

@@ -5,20 +5,19 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, ClassVar, TypeVar
 
 from gocore_etcd._errors import ClosedError, ConflictError, WrongContextError
-from gocore_etcd._internal.shared import lazy_imports
 from gocore_etcd._internal.shared.arguments import Value, value_bytes
 from gocore_etcd._internal.shared.call import Call, discard_result
 from gocore_etcd._internal.shared.events import Events
 from gocore_etcd._internal.shared.handlers import Subscription
 from gocore_etcd._internal.shared.releasable import ReleasableBase
 from gocore_etcd._internal.shared.running_work import note_closed_error
+from gocore_etcd._registry import RegistrationState
 from gocore_etcd._time import Timeout, request_timeout_ns
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
     from gocore_etcd._native import Operation, Publication, Registration
-    from gocore_etcd._registry import RegistrationState
 
 P = TypeVar("P", bound="PublishedBase")
 
@@ -40,7 +39,7 @@ class PublishedBase(ReleasableBase):
     @property
     def state(self) -> RegistrationState:
         """The current state. Compares clocks, sends nothing and never waits."""
-        return lazy_imports.registry.RegistrationState(self._native.state)
+        return RegistrationState(self._native.state)
 
     def on_state(self, handler: Callable[[RegistrationState], object]) -> Subscription:
         """Call ``handler(state)`` with the current state and then with each new one. DEREGISTERED is the last.
@@ -48,9 +47,7 @@ class PublishedBase(ReleasableBase):
         The blocking API calls it on a daemon thread, where it may block. asyncio calls it in the running loop, where it
         may be ``async def``. Exceptions are logged. A slow handler may miss states, but never the newest.
         """
-        states = Events(
-            self._client, f"{self._op}.on_state", self._native.changes, lazy_imports.registry.RegistrationState
-        )
+        states = Events(self._client, f"{self._op}.on_state", self._native.changes, RegistrationState)
         return Subscription(states, handler, self._handler_runner()).begin()
 
     def _describe(self) -> str:
@@ -62,9 +59,9 @@ class PublishedBase(ReleasableBase):
     def _begin_block(self) -> None:
         op, state, key = f"{self._op}.enter", self.state, self._native.key
         key = key if isinstance(key, str) else key.decode(errors="replace")
-        if state is lazy_imports.registry.RegistrationState.CONFLICT:
+        if state is RegistrationState.CONFLICT:
             raise ConflictError(f"{op}: conflict: {self._end_messages[0]} key={key}", op=op, key=key)
-        if state is lazy_imports.registry.RegistrationState.DEREGISTERED:
+        if state is RegistrationState.DEREGISTERED:
             note_closed_error(self._client._native_client(op).id)  # noqa: SLF001
             raise ClosedError(f"{op}: closed: {self._end_messages[1]} key={key}", op=op, key=key)
 

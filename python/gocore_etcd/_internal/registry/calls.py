@@ -7,9 +7,9 @@ from typing import TYPE_CHECKING, TypeVar
 
 from gocore_etcd import _native
 from gocore_etcd._internal.kv.publication import PublishedBase
-from gocore_etcd._internal.shared import lazy_imports
 from gocore_etcd._internal.shared.arguments import check_str, check_str_map
 from gocore_etcd._internal.shared.call import Call, discard_result
+from gocore_etcd._registry import Descriptor
 from gocore_etcd._time import Seconds, Timeout, nanoseconds, request_timeout_ns
 
 if TYPE_CHECKING:
@@ -17,7 +17,6 @@ if TYPE_CHECKING:
 
     from gocore_etcd._internal.client import ClientBase
     from gocore_etcd._native import Registration as NativeRegistration
-    from gocore_etcd._registry import Descriptor
 
 R = TypeVar("R", bound="RegistrationBase")
 
@@ -60,7 +59,7 @@ def register(  # noqa: PLR0917
 ) -> Call[R]:
     """Register an instance of a service. ``check`` starts its health check, if it has one."""
     op = "registry.register"
-    if not isinstance(descriptor, lazy_imports.registry.Descriptor):
+    if not isinstance(descriptor, Descriptor):
         raise TypeError(f"descriptor must be a Descriptor, not {type(descriptor).__name__}")
     for argument in ("name", "id", "address"):
         check_str(op, argument, getattr(descriptor, argument))

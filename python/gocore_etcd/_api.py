@@ -1,0 +1,101 @@
+"""All public names. ``__init__.py`` imports this module when the first of them is used.
+
+``X as X`` tells type checkers that the name is exported. A new name must also be listed in ``__all__`` there.
+"""
+
+# ruff: noqa: PLC0414
+
+from ._cluster import Member as Member
+from ._cluster import MemberStatus as MemberStatus
+from ._config import Pem as Pem
+from ._config import TlsConfig as TlsConfig
+from ._config_source import ConfigChange as ConfigChange
+from ._config_source import ConfigVersion as ConfigVersion
+from ._contender import Contender as Contender
+from ._discovery import Instances as Instances
+from ._discovery import Problem as Problem
+from ._discovery import ServiceEvent as ServiceEvent
+from ._discovery import ServiceEventType as ServiceEventType
+from ._election import AGAIN as AGAIN
+from ._election import Again as Again
+from ._election import CandidacyState as CandidacyState
+from ._election import Leader as Leader
+from ._election import Leading as Leading
+from ._election import Lost as Lost
+from ._election import Resigned as Resigned
+from ._election import Waiting as Waiting
+from ._errors import AlreadyExistsError as AlreadyExistsError
+from ._errors import ClosedError as ClosedError
+from ._errors import CompactedError as CompactedError
+from ._errors import ConflictError as ConflictError
+from ._errors import DeadlineExceededError as DeadlineExceededError
+from ._errors import ErrorKind as ErrorKind
+from ._errors import EtcdError as EtcdError
+from ._errors import InternalError as InternalError
+from ._errors import InvalidArgumentError as InvalidArgumentError
+from ._errors import LostError as LostError
+from ._errors import MalformedError as MalformedError
+from ._errors import NotAcquiredError as NotAcquiredError
+from ._errors import NotFoundError as NotFoundError
+from ._errors import OperationCancelledError as OperationCancelledError
+from ._errors import PermissionDeniedError as PermissionDeniedError
+from ._errors import ReadOnlyError as ReadOnlyError
+from ._errors import ResourceExhaustedError as ResourceExhaustedError
+from ._errors import UnauthenticatedError as UnauthenticatedError
+from ._errors import UnavailableError as UnavailableError
+from ._errors import UnsupportedError as UnsupportedError
+from ._errors import WrongContextError as WrongContextError
+from ._internal.config import serialize  # noqa: F401 - otherwise the native module would import it at its first use
+from ._internal.election.calls import Observer as Observer
+from ._internal.shared.arguments import Key as Key
+from ._internal.shared.arguments import Value as Value
+from ._internal.shared.handlers import Subscription as Subscription
+from ._internal.watch import Change as Change
+from ._internal.watch import WatchUpdate as WatchUpdate
+from ._job import Job as Job
+from ._leases import LeaseInfo as LeaseInfo
+from ._loss import LossReason as LossReason
+from ._native import VERSION as __version__  # noqa: F401, N811
+from ._native import Changes as Changes
+from ._native import Connected as Connected
+from ._native import Delete as Delete
+from ._native import DeleteWithPrev as DeleteWithPrev
+from ._native import Document as Document
+from ._native import Guard as Guard
+from ._native import KeyValue as KeyValue
+from ._native import Put as Put
+from ._native import PutWithPrev as PutWithPrev
+from ._native import Snapshot as Snapshot
+from ._registry import Descriptor as Descriptor
+from ._registry import RegistrationState as RegistrationState
+from ._status import ClientStatus as ClientStatus
+from ._time import DEFAULT as DEFAULT
+from ._time import Default as Default
+from ._time import Seconds as Seconds
+from ._time import Timeout as Timeout
+from ._txn import Cmp as Cmp
+from ._txn import Compare as Compare
+from ._txn import Listing as Listing
+from ._txn import Op as Op
+from ._txn import OpResult as OpResult
+from ._txn import Order as Order
+from ._txn import PutResult as PutResult
+from ._txn import Range as Range
+from ._txn import TxnResult as TxnResult
+from .candidacy import Candidacy as Candidacy
+from .client import Client as Client
+from .cluster import Cluster as Cluster
+from .config_source import ConfigSource as ConfigSource
+from .config_source import FileSource as FileSource
+from .discovery import ServiceView as ServiceView
+from .election import Leadership as Leadership
+from .election import Observation as Observation
+from .job import Run as Run
+from .kv import Kv as Kv
+from .kv_view import KvView as KvView
+from .lease import Lease as Lease
+from .leases import Leases as Leases
+from .lock import Lock as Lock
+from .publication import Publication as Publication
+from .registry import Registration as Registration
+from .watch import Watch as Watch
