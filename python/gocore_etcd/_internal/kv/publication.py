@@ -9,8 +9,8 @@ from gocore_etcd._internal.shared.arguments import Value, value_bytes
 from gocore_etcd._internal.shared.call import Call, discard_result
 from gocore_etcd._internal.shared.events import Events
 from gocore_etcd._internal.shared.handlers import Subscription
+from gocore_etcd._internal.shared.job_interruption import note_closed_error
 from gocore_etcd._internal.shared.releasable import ReleasableBase
-from gocore_etcd._internal.shared.running_work import note_closed_error
 from gocore_etcd._registry import RegistrationState
 from gocore_etcd._time import Timeout, request_timeout_ns
 
