@@ -219,7 +219,7 @@ def set_and_end_watch(state, name, value):
         settings.stop_watch()
         subprocess.run([sys.executable, "-c", {UNTIL_THE_REPORT_IS_GONE!r}, *sys.argv[1:]], check=True, timeout=50)
         print("the watch has ended", file=sys.stderr)
-dispatch.State.__setattr__ = set_and_end_watch
+dispatch.ProcessState.__setattr__ = set_and_end_watch
 """
 
 

@@ -50,13 +50,13 @@ def test_a_daemon_thread_that_starts_to_wait_for_the_dispatcher_at_the_end_never
         logging.getLogger("gocore_etcd").addHandler(logging.NullHandler())
         client = gocore_etcd.Client(ENDPOINT, prefix=PREFIX)
         held = client.lock("k", ttl=30)
-        going_over, post = threading.Event(), dispatch.State.post
+        going_over, post = threading.Event(), dispatch.ProcessState.post
         def wait_for_the_end(process, operation, waiter):
             going_over.set()
             while not dispatch.is_exiting():
                 time.sleep(0.001)
             post(process, operation, waiter)
-        dispatch.State.post = wait_for_the_end
+        dispatch.ProcessState.post = wait_for_the_end
         threading.Thread(target=client.lock, args=["k"], daemon=True).start()
         going_over.wait()
         """,
@@ -144,7 +144,7 @@ atexit.register(lambda: print("alive", [thread.name for thread in threads if thr
 from gocore_etcd import Client
 from gocore_etcd._internal.shared import dispatch, lifetime
 client = Client(ENDPOINT, prefix=PREFIX)
-threads = lifetime._state.thread, lifetime._state.log._thread
+threads = lifetime._clients.dispatcher_thread, lifetime._clients.log._thread
 """
 
 RAISE_CTRL_C_AT_EXIT = """

@@ -148,7 +148,7 @@ def test_an_interrupted_start_leaves_no_subscription(client, call_with_interrupt
 
 
 def test_an_event_that_follows_soon_reaches_a_handler_without_the_dispatcher(client, monkeypatch, until):
-    pool, received, posted, post = _pool.Pool(), queue.SimpleQueue(), [], dispatch.State.post
+    pool, received, posted, post = _pool.Pool(), queue.SimpleQueue(), [], dispatch.ProcessState.post
 
     def record_post(state, operation, waiter):
         # The dispatcher, the thread that passes results from Rust to their waiters, also serves slow requests.
@@ -158,7 +158,7 @@ def test_an_event_that_follows_soon_reaches_a_handler_without_the_dispatcher(cli
 
     monkeypatch.setattr(_pool, "_current", pool)
     monkeypatch.setattr(_pool, "NEXT_EVENT_WAIT_NS", 3600 * 10**9)
-    monkeypatch.setattr(dispatch.State, "post", record_post)
+    monkeypatch.setattr(dispatch.ProcessState, "post", record_post)
     with client.kv.watch(client.key("k"), received.put):
         assert isinstance(received.get(timeout=60), Snapshot)
         for _ in range(3):

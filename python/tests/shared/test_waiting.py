@@ -60,7 +60,7 @@ def test_a_request_is_answered_without_the_dispatcher(client, monkeypatch):
 
 
 def test_no_answer_is_lost_while_a_wait_is_handed_over(client, monkeypatch):
-    seen, handed_over, post = [], [], dispatch.State.post
+    seen, handed_over, post = [], [], dispatch.ProcessState.post
     waiting = dict(dispatch._state.waiting)
     key = client.key("k")
     client.kv.put(key, b"v")
@@ -78,7 +78,7 @@ def test_no_answer_is_lost_while_a_wait_is_handed_over(client, monkeypatch):
         # Twice the median time of an answer. So some hand-overs happen before the answer, some at the same moment, some
         # after.
         longest = 2 * sorted(get() for _ in range(51))[25]
-        monkeypatch.setattr(dispatch.State, "post", recording_post)
+        monkeypatch.setattr(dispatch.ProcessState, "post", recording_post)
         for number in range(HANDOVERS):
             monkeypatch.setattr(_call, "NATIVE_WAIT_NS", longest * number // HANDOVERS)
             get()
