@@ -5,14 +5,14 @@ from __future__ import annotations
 from gocore_etcd._internal.client import ClientBase
 from gocore_etcd._internal.lease import calls
 from gocore_etcd._internal.shared.call_async import run_async
-from gocore_etcd._internal.shared.lock_like_async import Losable
+from gocore_etcd._internal.shared.lock_like_async import AsyncLosable
 from gocore_etcd._internal.shared.pending import Pending
 from gocore_etcd._time import DEFAULT, Seconds, Timeout
 
 from .leases import Leases
 
 
-class Lease(calls.LeaseBase, Losable):
+class Lease(calls.LeaseBase, AsyncLosable):
     """A lease that is kept alive, as :class:`gocore_etcd.Lease`, with coroutines and ``async with``.
 
     It lives until it is released, lost, or no longer referenced. It outlives the task and the loop that granted it.

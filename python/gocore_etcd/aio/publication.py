@@ -6,14 +6,14 @@ from typing import TYPE_CHECKING
 
 from gocore_etcd._internal.kv.publication import PublicationBase
 from gocore_etcd._internal.shared.call_async import run_async
-from gocore_etcd._internal.shared.releasable_async import Releasable
+from gocore_etcd._internal.shared.releasable_async import AsyncReleasable
 from gocore_etcd._time import DEFAULT, Timeout
 
 if TYPE_CHECKING:
     from gocore_etcd._internal.shared.arguments import Value
 
 
-class Publication(PublicationBase, Releasable):
+class Publication(PublicationBase, AsyncReleasable):
     """A published key, as :class:`gocore_etcd.Publication`, with coroutines and ``async with``.
 
     It outlives the task and the loop that published it. A method that is cancelled continues in the background.

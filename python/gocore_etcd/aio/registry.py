@@ -12,7 +12,7 @@ from gocore_etcd._internal.registry.health_check_async import HealthCheck
 from gocore_etcd._internal.shared.call_async import run_async
 from gocore_etcd._internal.shared.handlers_async import EVENT_LOOP_RUNNER
 from gocore_etcd._internal.shared.pending import Pending
-from gocore_etcd._internal.shared.releasable_async import Releasable
+from gocore_etcd._internal.shared.releasable_async import AsyncReleasable
 from gocore_etcd._time import DEFAULT, Seconds, Timeout
 
 if TYPE_CHECKING:
@@ -21,7 +21,7 @@ if TYPE_CHECKING:
     from gocore_etcd._registry import Descriptor
 
 
-class Registration(calls.RegistrationBase, Releasable):
+class Registration(calls.RegistrationBase, AsyncReleasable):
     """A registered instance, as :class:`gocore_etcd.Registration`, with coroutines and ``async with``.
 
     It stays registered until it is deregistered or its client is closed. It outlives the task and the loop that

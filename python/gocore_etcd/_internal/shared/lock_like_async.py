@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 from gocore_etcd._errors import DeadlineExceededError
 from gocore_etcd._internal.shared.call_async import run_async
 from gocore_etcd._internal.shared.lock_like import LockLikeBase, LosableBase
-from gocore_etcd._internal.shared.releasable_async import Releasable
+from gocore_etcd._internal.shared.releasable_async import AsyncReleasable
 from gocore_etcd._time import DEFAULT, Timeout
 
 if TYPE_CHECKING:
@@ -15,7 +15,7 @@ if TYPE_CHECKING:
     from gocore_etcd.aio.lease import Lease
 
 
-class Losable(LosableBase, Releasable):
+class AsyncLosable(LosableBase, AsyncReleasable):
     """What asyncio's locks, leaderships and leases share."""
 
     async def wait_lost(self, *, timeout: Timeout = DEFAULT) -> bool:
@@ -30,7 +30,7 @@ class Losable(LosableBase, Releasable):
         return True
 
 
-class LockLike(LockLikeBase, Losable):
+class AsyncLockLike(LockLikeBase, AsyncLosable):
     """What asyncio's locks and leaderships share."""
 
     async def put(self, key: Key, value: Value, *, lease: Lease | int = 0, timeout: Timeout = DEFAULT) -> int:

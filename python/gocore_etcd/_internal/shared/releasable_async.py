@@ -15,7 +15,7 @@ if TYPE_CHECKING:
     from gocore_etcd._internal.shared.handlers import HandlerRunner
 
 
-class Releasable(ReleasableBase):
+class AsyncReleasable(ReleasableBase):
     """An asynchronous context manager that releases the object at the end."""
 
     def _handler_runner(self) -> HandlerRunner:
