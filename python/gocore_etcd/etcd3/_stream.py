@@ -84,17 +84,22 @@ class Stream:
         self._events.close()
 
     def read_ahead(self, count: int) -> bool:
-        """Fill ``arrived`` with up to ``count`` items, and return whether it has any. Never waits."""
-        past_revisions = 0  # in the last response
+        """Fill ``arrived`` with up to ``count`` items, and return whether it has any. Never waits.
+
+        gocore_etcd delivers each revision alone, but python-etcd3 passes on etcd's responses, in which the revisions
+        from before the start of the watch come in batches. So these are merged again, as far as they have arrived.
+        """
+        is_batch_open = False  # whether the last response can take another past revision
+        revisions_in_batch = 0
         try:
-            while (len(self.arrived) < count or past_revisions) and not self.has_ended and self._events.fill():
+            while (len(self.arrived) < count or is_batch_open) and not self.has_ended and self._events.fill():
                 update = self._events.pop()
                 if isinstance(update, Changes) and update.changes:
-                    is_past, events = update.revision <= self._started_at, list(map(_event, update.changes))
-                    if is_past and past_revisions and isinstance(last := self.arrived.pop(), WatchResponse):
-                        events[:0] = last.events
-                    past_revisions = (past_revisions + 1) % _MAX_REVISIONS if is_past else 0
-                    self.arrived.append(WatchResponse(etcdrpc.ResponseHeader(update.revision), events))
+                    is_past = update.revision <= self._started_at
+                    joins_batch = is_past and is_batch_open
+                    self._append_or_merge(update, merge=joins_batch)
+                    revisions_in_batch = revisions_in_batch + 1 if joins_batch else 1
+                    is_batch_open = is_past and revisions_in_batch < _MAX_REVISIONS
                 elif isinstance(update, Connected):
                     self._is_connected = update.connected
         except gocore_etcd.EtcdError as error:
@@ -103,6 +108,13 @@ class Stream:
             self.has_ended = True
             self._events.close()
         return bool(self.arrived)
+
+    def _append_or_merge(self, update: Changes, *, merge: bool) -> None:
+        """Append a response to ``arrived``. With ``merge``, it replaces the last one, and begins with its events."""
+        events = [_event(change) for change in update.changes]
+        if merge and isinstance(last := self.arrived.pop(), WatchResponse):
+            events = last.events + events
+        self.arrived.append(WatchResponse(etcdrpc.ResponseHeader(update.revision), events))
 
     def ready(self, seconds: float | None = None) -> Call[None]:
         """Return a call that ends when there may be something to read."""
