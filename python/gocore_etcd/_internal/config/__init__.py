@@ -11,7 +11,7 @@ stored ``url`` would stay as it is when somebody changes ``port``.
 - Inspecting the class, once: ``defaults.py``, ``lowest_layer.py``, ``declared.py``.
 - From a document to settings: ``loader.py``, with ``typed.py`` and ``pydantic_model.py``.
 - From settings to a document: ``serialize.py``. ``write.py`` decides which values are stored.
-- If a value would be lost: ``checks.py`` refuses, and ``warner.py`` warns.
+- If a value would be lost: ``defaults_checks.py`` and ``checks.py`` refuse, and ``warner.py`` warns.
 
 The terms:
 
