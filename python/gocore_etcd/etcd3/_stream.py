@@ -137,7 +137,7 @@ class Stream:
         return OUTAGE_WARNING_DELAY
 
     def next(self, timeout: float | None) -> WatchResponse | None:
-        """Wait for the next response. None after the end of the watch, which an error is."""
+        """Wait for the next response. Raise the error that ends the watch once, and return None after the end."""
         deadline = None if timeout is None else monotonic() + timeout
         while not self.read_ahead(1):
             left = None if deadline is None else deadline - monotonic()
