@@ -51,7 +51,7 @@ impl Task {
                     if response.created && !response.canceled {
                         self.transport.record_readable_key(watch.key());
                     }
-                    let progress = watch.handle_response(response, ids.server_assigns_ids());
+                    let progress = watch.handle_response(response, ids.is_known_grpc_proxy());
                     if !requests.follow_up(id, progress) {
                         self.watches.remove(&id);
                     }

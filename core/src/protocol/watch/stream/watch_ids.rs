@@ -82,8 +82,11 @@ impl WatchIds {
         Some(ours)
     }
 
-    /// Whether the server has created a watch with an id of its own, as etcd's gRPC proxy does.
-    pub(super) fn server_assigns_ids(&self) -> bool {
+    /// Whether the server has shown itself to be etcd's gRPC proxy, by creating a watch with an id of its own.
+    ///
+    /// This is not the negation of [`server_uses_our_ids`](Self::server_uses_our_ids): both are false until the first
+    /// watch is created.
+    pub(super) fn is_known_grpc_proxy(&self) -> bool {
         self.server_assigns_ids
     }
 
