@@ -1,7 +1,13 @@
 //! Merges the values of a field that two layers name differently, with `#[serde(alias)]`.
 //!
-//! serde does not say which names belong together. But it calls a field duplicate if it gets two of them. Two names in
-//! one layer stay an error, as for serde.
+//! Take a field `#[serde(alias = "db")] database`, a file with `db: {host: a}`, and `database: {port: 1}` in etcd. The
+//! merged document has both names, and serde refuses it. With `db` renamed in the file's layer, the merge gives
+//! `database: {host: a, port: 1}`.
+//!
+//! serde does not say which names belong together. But it calls a field duplicate if it gets two of them. So the type
+//! is given trial documents, each with a pair of names. Two names in one layer stay an error, as for serde.
+//!
+//! Each trial spends one of `attempts_left`, so the order and the number of the trials can change the result.
 
 use std::sync::Arc;
 
@@ -15,28 +21,30 @@ use crate::config::raw_value::{Entries, RawMap, RawValue};
 /// A map with more entries is taken for data, not for a structure.
 const MAX_FIELDS: usize = 1000;
 
+/// The result of a trial that the type accepts. It compares equal to an error without a particular cause.
+const ACCEPTED: Cause = Cause::Other;
+
+/// An entry of the merged document whose field may also be there under a second name.
+struct Suspect {
+    /// The keys that lead to the entry's map.
+    map_path: Vec<String>,
+    name: String,
+}
+
 impl<T> Conversion<T> {
-    /// Finds two names of one field that may have caused `error`, and gives all layers the same one.
+    /// Finds two names of one field that may have caused `error`, and gives all layers the same one. Returns whether it
+    /// has found them.
     pub(super) fn join_aliases(&mut self, error: &Mismatch, visit: &Visit) -> bool {
-        for (keys, name) in self.suspects(error, visit) {
-            let others = self.merged.map_at_mut(&keys).filter(|map| map.entries.len() <= MAX_FIELDS);
-            let others = others.map(|map| map.entries.keys().cloned().collect::<Vec<_>>());
-            for other in others.into_iter().flatten().filter(|other| *other != name) {
+        for suspect in self.suspects(error, visit) {
+            let Suspect { map_path, name } = &suspect;
+            for sibling in self.sibling_names(&suspect) {
                 if self.attempts_left == 0 {
                     return false;
                 }
-                let Some(layers) = renamed(&self.stack.layers, &keys, &other, &name) else { continue };
-                let value_in = |document: &mut RawMap, name: &str| {
-                    Some(resolve_key(name, &document.map_at_mut(&keys)?.entries)?.1.clone())
-                };
-                // The type must accept the value before it notices the second name.
-                let mut values = vec![value_in(&mut merge(layers.iter().map(Arc::as_ref), &self.stack.names), &name)];
-                if matches!(error.cause(), Cause::DuplicateField(_)) {
-                    values.extend([&name, &other].map(|name| value_in(&mut self.merged, name)));
-                }
-                values.dedup();
-                if values.iter().flatten().any(|value| self.are_one_field(&keys, [&name, &other], value)) {
-                    self.stack.layers = layers;
+                let Some(renamed_layers) = renamed(&self.stack.layers, map_path, &sibling, name) else { continue };
+                let values = self.values_to_try(&suspect, &sibling, &renamed_layers, error);
+                if values.iter().any(|value| self.are_one_field(map_path, [name, &sibling], value)) {
+                    self.stack.layers = renamed_layers;
                     self.merge_again();
                     return true;
                 }
@@ -45,48 +53,91 @@ impl<T> Conversion<T> {
         false
     }
 
-    /// The entries that may have a second name, each with the keys of its map: those of a duplicate field, and those
-    /// on the way to the error, because a section may lack what another layer has under its alias.
-    fn suspects(&mut self, error: &Mismatch, visit: &Visit) -> Vec<(Vec<String>, String)> {
-        let (keys, mut suspects) = (error.keys(), Vec::new());
-        if let Cause::DuplicateField(name) = error.cause() {
-            let maps = [keys.clone()].into_iter().chain(visit.untyped_at(&keys).into_iter().map(|(keys, _)| keys));
-            for keys in maps {
-                let Some(RawMap { entries, .. }) = self.merged.map_at_mut(&keys) else { continue };
-                suspects.extend(resolve_key(name, entries).map(|(key, _)| (keys, key.clone())));
+    /// The entries of a duplicate field come first. The entries on the way to the error follow, the innermost first,
+    /// because a section may lack what another layer has under its alias.
+    fn suspects(&mut self, error: &Mismatch, visit: &Visit) -> Vec<Suspect> {
+        let keys = error.keys();
+        let mut suspects = Vec::new();
+        if let Cause::DuplicateField(field) = error.cause() {
+            // Where serde buffers values, the duplicate may be in a map below the place of the error.
+            let untyped_paths = visit.untyped_at(&keys).into_iter().map(|(path, _)| path);
+            for map_path in [keys.clone()].into_iter().chain(untyped_paths) {
+                let Some(RawMap { entries, .. }) = self.merged.map_at_mut(&map_path) else { continue };
+                suspects.extend(resolve_key(field, entries).map(|(name, _)| Suspect { map_path, name: name.clone() }));
             }
-            // The last key that a structure has got, for two aliases without the name of their field.
+            // If both names are aliases, no entry has the field's name. But serde has read one of them last.
             let structure = visit.at(&keys).filter(|map| matches!(map.asked, Asked::Struct(..) | Asked::Map));
-            suspects.extend(structure.and_then(|map| map.below.last()).map(|last| (keys.clone(), last.key.clone())));
+            let last_read = structure.and_then(|map| map.below.last());
+            suspects.extend(last_read.map(|last| Suspect { map_path: keys.clone(), name: last.key.clone() }));
         }
-        suspects.extend((0..keys.len()).rev().map(|end| (keys[..end].to_vec(), keys[end].clone())));
+        for end in (0..keys.len()).rev() {
+            suspects.push(Suspect { map_path: keys[..end].to_vec(), name: keys[end].clone() });
+        }
         suspects
     }
 
-    /// Whether the map at `keys` has a duplicate field with `value` under both names, while either alone gives
-    /// the same other result.
-    fn are_one_field(&mut self, keys: &[String], names: [&String; 2], value: &RawValue) -> bool {
-        let mut document = self.merged.clone();
-        let mut others = document.map_at_mut(keys).map(|map| std::mem::take(&mut map.entries)).unwrap_or_default();
-        others.retain(|key, _| !names.contains(&key));
-        let mut cause_with = |others: &Entries, names: &[&String]| {
-            let given = names.iter().map(|name| ((*name).clone(), value.clone()));
-            document.map_at_mut(keys)?.entries = others.clone().into_iter().chain(given).collect();
-            Some(self.try_out(&document)?.map_or_else(|error| error.cause().clone(), |()| Cause::Other))
+    /// The other names in the suspect's map, of which one may be its alias.
+    fn sibling_names(&mut self, suspect: &Suspect) -> Vec<String> {
+        let map = self.merged.map_at_mut(&suspect.map_path).filter(|map| map.entries.len() <= MAX_FIELDS);
+        let Some(map) = map else { return Vec::new() };
+        map.entries.keys().filter(|name| **name != suspect.name).cloned().collect()
+    }
+
+    /// The values for a trial with both names: the type must accept the value before it notices the second name. The
+    /// first is what the renamed layers merge to. After a duplicate field, the present values of both names follow.
+    fn values_to_try(
+        &mut self,
+        suspect: &Suspect,
+        sibling: &str,
+        renamed_layers: &[Arc<RawMap>],
+        error: &Mismatch,
+    ) -> Vec<RawValue> {
+        let value_in = |document: &mut RawMap, name: &str| {
+            let (_, value) = resolve_key(name, &document.map_at_mut(&suspect.map_path)?.entries)?;
+            Some(value.clone())
         };
-        // The other entries may have errors that come first, or may be needed to get this far, as a tag is.
-        [Entries::new(), others].iter().any(|others| {
-            let Some(duplicate @ Cause::DuplicateField(_)) = cause_with(others, &names) else { return false };
-            let [one, other] = names.map(|name| cause_with(others, &[name]));
-            one == other && one.is_some_and(|cause| cause != duplicate)
+        let mut joined = merge(renamed_layers.iter().map(Arc::as_ref), &self.stack.names);
+        let mut values = vec![value_in(&mut joined, &suspect.name)];
+        if matches!(error.cause(), Cause::DuplicateField(_)) {
+            values.push(value_in(&mut self.merged, &suspect.name));
+            values.push(value_in(&mut self.merged, sibling));
+        }
+        values.dedup();
+        values.into_iter().flatten().collect()
+    }
+
+    /// Whether the type takes both `names` for one field of the map at `map_path`. It does if `value` under both names
+    /// is a duplicate field, while either name alone gives the same other result.
+    fn are_one_field(&mut self, map_path: &[String], names: [&String; 2], value: &RawValue) -> bool {
+        let mut document = self.merged.clone();
+        let mut other_entries =
+            document.map_at_mut(map_path).map(|map| std::mem::take(&mut map.entries)).unwrap_or_default();
+        other_entries.retain(|key, _| !names.contains(&key));
+        // One trial, in which the map has `context`, and `value` under each of `names`. None if no attempt is left.
+        let mut cause_with = |context: &Entries, names: &[&String]| {
+            let given = names.iter().map(|name| ((*name).clone(), value.clone()));
+            document.map_at_mut(map_path)?.entries = context.clone().into_iter().chain(given).collect();
+            match self.try_out(&document)? {
+                Ok(()) => Some(ACCEPTED),
+                Err(error) => Some(error.cause().clone()),
+            }
+        };
+        // The other entries may have errors that come first, or may be needed to get this far, as an enum's tag is.
+        // So the names are tried without them, and then with them.
+        [Entries::new(), other_entries].iter().any(|context| {
+            let Some(duplicate @ Cause::DuplicateField(_)) = cause_with(context, &names) else { return false };
+            let [first_alone, second_alone] = names.map(|name| cause_with(context, &[name]));
+            first_alone == second_alone && first_alone.is_some_and(|cause| cause != duplicate)
         })
     }
 }
 
-/// The layers with the name `to` for the entry `from` of the map at `keys`. None if one layer has both, or none has it.
-fn renamed(layers: &[Arc<RawMap>], keys: &[String], from: &str, to: &str) -> Option<Vec<Arc<RawMap>>> {
+/// The layers with the name `to` for the entry `from` of the map at `map_path`. None if one layer has both names, or
+/// none has `from`.
+fn renamed(layers: &[Arc<RawMap>], map_path: &[String], from: &str, to: &str) -> Option<Vec<Arc<RawMap>>> {
     let key_in = |layer: &RawMap, name: &str| {
-        let entries = keys.iter().try_fold(&layer.entries, |entries, key| resolve_key(key, entries)?.1.entries())?;
+        let entries =
+            map_path.iter().try_fold(&layer.entries, |entries, key| resolve_key(key, entries)?.1.entries())?;
         resolve_key(name, entries).map(|(key, _)| key.clone())
     };
     let found: Vec<_> = layers.iter().map(|layer| (key_in(layer, from), key_in(layer, to))).collect();
@@ -95,7 +146,7 @@ fn renamed(layers: &[Arc<RawMap>], keys: &[String], from: &str, to: &str) -> Opt
     }
     let mut layers = layers.to_vec();
     for (layer, from) in layers.iter_mut().zip(found).filter_map(|(layer, (from, _))| Some((layer, from?))) {
-        let entries = &mut map_in_layer(Arc::make_mut(layer), keys)?.entries;
+        let entries = &mut map_in_layer(Arc::make_mut(layer), map_path)?.entries;
         let value = entries.remove(&from)?;
         entries.insert(to.to_owned(), value);
     }
