@@ -3,11 +3,12 @@
 use std::time::Duration;
 
 use futures_util::future::{BoxFuture, FutureExt};
+use tokio::task::JoinError;
 
 use super::EtcdSource;
 use super::leaves::StoredState;
 use super::tracker::Tracker;
-use crate::base::error::Result;
+use crate::base::error::{Error, Result};
 use crate::base::event_stream::EventStream;
 use crate::base::tasks::PendingRead;
 use crate::client::cache::{CacheFallback, Cached};
@@ -31,6 +32,26 @@ pub struct ConfigWatch {
     age: Option<Duration>,
     /// The pending read that checks whether the configuration is still deleted.
     deletion_check: PendingRead<Option<Result<bool>>>,
+}
+
+/// Whether a configuration whose keys were all deleted is still absent.
+enum Deletion {
+    Confirmed,
+    StillStored,
+    /// The read has given no answer, for this reason.
+    Unknown(String),
+}
+
+impl Deletion {
+    /// Interprets the result of the task that runs [`EtcdSource::is_stored`].
+    fn from_read(read: Result<Option<Result<bool>>, JoinError>) -> Self {
+        match read {
+            Ok(Some(Ok(is_stored))) if is_stored => Self::StillStored,
+            Ok(Some(Ok(_))) => Self::Confirmed,
+            // The request has failed, the client has closed, or the task has panicked or lost its runtime.
+            failed => Self::Unknown(format!("{failed:?}")),
+        }
+    }
 }
 
 impl EtcdSource {
@@ -111,30 +132,22 @@ impl ConfigWatch {
                 self.tracker.deletion_check_deadline().wait_until_passed().await;
                 let source = self.source.clone();
                 let start = || self.source.client.tasks().spawn_with_result(async move { source.is_stored(OP).await });
-                self.deletion_check.result(start).await
+                Deletion::from_read(self.deletion_check.result(start).await)
             };
             let denial_ended = self.source.known.cache.denial_ended(&self.watch);
+            // The bodies of the arms must not await: a caller that is cancelled there would lose the event.
             tokio::select! {
                 biased;
                 () = self.source.client.tasks().closing() => return Err(self.source.client.tasks().closed_error(OP)),
                 update = self.watch.next_or_error() => {
-                    // Discard a deletion check that started before this update.
+                    // A deletion check that started before this update or error is outdated.
                     self.deletion_check = PendingRead::none();
-                    let update = update.map_err(|error| {
-                        self.confirm_cache_current();
-                        self.fallback.cancel();
-                        self.source.known.cache.clear_if_denied(&error);
-                        self.tracker.on_watch_error();
-                        self.watch.recover_with_snapshot();
-                        error.with_op(OP)
-                    })?;
-                    match &update {
-                        Update::Connected(true) => {}
-                        Update::Connected(false) => self.confirm_cache_current(),
-                        Update::Resync(_) | Update::Events { .. } => self.fallback.cancel(),
-                    }
-                    if let Some(stored) = self.tracker.update(update) {
-                        self.source.record_read(stored, self.watch.snapshot_requested_at());
+                    match update {
+                        Ok(update) => self.on_update(update),
+                        Err(error) => {
+                            self.on_watch_error(&error);
+                            return Err(error.with_op(OP));
+                        }
                     }
                 }
                 () = denial_ended => self.watch.add_snapshot(),
@@ -149,11 +162,11 @@ impl ConfigWatch {
                         return Ok(self.tracker.confirm_deletion());
                     }
                 }
-                is_stored = check_deletion => match is_stored {
-                    Ok(Some(Ok(false))) => return Ok(self.tracker.confirm_deletion()),
-                    Ok(Some(Ok(true))) => self.tracker.postpone_deletion(),
-                    failed => {
-                        tracing::debug!(?failed, "cannot read whether a configuration was deleted; will try again");
+                deletion = check_deletion => match deletion {
+                    Deletion::Confirmed => return Ok(self.tracker.confirm_deletion()),
+                    Deletion::StillStored => self.tracker.postpone_deletion(),
+                    Deletion::Unknown(failed) => {
+                        tracing::debug!(%failed, "cannot read whether a configuration was deleted; will try again");
                         self.tracker.postpone_deletion();
                     }
                 },
@@ -168,6 +181,28 @@ impl ConfigWatch {
 }
 
 impl ConfigWatch {
+    /// Passes an update to the tracker, in which `next` finds the change.
+    fn on_update(&mut self, update: Update) {
+        match &update {
+            Update::Connected(true) => {}
+            Update::Connected(false) => self.confirm_cache_current(),
+            // etcd has answered, so the cached document is not needed.
+            Update::Resync(_) | Update::Events { .. } => self.fallback.cancel(),
+        }
+        if let Some(stored) = self.tracker.update(update) {
+            self.source.record_read(stored, self.watch.snapshot_requested_at());
+        }
+    }
+
+    /// Prepares the next call after an error of the watch: it continues with a snapshot, and not from the cache.
+    fn on_watch_error(&mut self, error: &Error) {
+        self.confirm_cache_current();
+        self.fallback.cancel();
+        self.source.known.cache.clear_if_denied(error);
+        self.tracker.on_watch_error();
+        self.watch.recover_with_snapshot();
+    }
+
     /// Tells the cache how recently the last document from etcd was still up to date.
     fn confirm_cache_current(&self) {
         let staleness = self.watch.staleness();
