@@ -72,6 +72,15 @@ pub(super) enum Step {
     CanceledByServer,
 }
 
+/// What a message shows of the store's changes at the revisions that were seen.
+#[derive(PartialEq, Eq)]
+enum History {
+    /// Nothing in the message contradicts what was seen.
+    Consistent,
+    /// The store has other changes there. So it was restored from a backup, and has passed these revisions again.
+    Diverged,
+}
+
 #[derive(Clone, Debug)]
 pub(super) struct Cursor {
     /// The first revision that was not seen yet. For a watch that starts at the current revision, it has no meaning
@@ -182,20 +191,22 @@ impl Cursor {
         lacks_what_was_seen || (1..self.term).contains(&term)
     }
 
-    /// Whether the store has other changes at the revisions that were seen. Then it was restored from a backup, and has
-    /// passed them again.
-    fn has_other_history(&mut self, message: &Message) -> bool {
+    /// Compares the message with what was seen, and updates `awaits_last_put`. After each creation, etcd must repeat
+    /// the last put, and must report no change at the revisions that were quiet.
+    fn check_history(&mut self, message: &Message) -> History {
         if message.created {
             self.awaits_last_put = self.last_put.is_some();
-            return false;
+            return History::Consistent;
         }
         let (seen, quiet) = (self.quiet_from - 1, self.quiet_from..self.next);
         let has_reached_it = message.events.last().map_or(message.revision, Change::revision) >= seen;
         let mut repeated = message.events.iter().filter(|change| change.revision() == seen);
+        // Only the first message that reaches that revision must have the put, so only it clears the flag.
         let lacks_last_put = has_reached_it
             && std::mem::take(&mut self.awaits_last_put)
             && !repeated.any(|change| digest_of_put(change) == self.last_put);
-        lacks_last_put || message.events.iter().any(|change| quiet.contains(&change.revision()))
+        let has_unseen_change = message.events.iter().any(|change| quiet.contains(&change.revision()));
+        if lacks_last_put || has_unseen_change { History::Diverged } else { History::Consistent }
     }
 
     /// etcd has ended the watch, because it only has the changes from `first` on.
@@ -220,6 +231,7 @@ impl Cursor {
         (self.may_be_in_future, self.waits_from) = (false, None);
     }
 
+    /// Checks that the message continues what was seen. Only then does it move the position.
     pub(super) fn step(&mut self, message: Message, server: ServerFeatures) -> Step {
         if message.canceled {
             return match message.compact_revision {
@@ -233,7 +245,7 @@ impl Cursor {
         if !self.may_lag && message.created && self.is_ahead_of(message.revision, message.term) {
             return Step::MemberBehind;
         }
-        if self.has_other_history(&message) {
+        if self.check_history(&message) == History::Diverged {
             return Step::Gone(ResyncCause::Restored);
         }
         self.may_lag = false;
@@ -243,36 +255,51 @@ impl Cursor {
         }
         self.term = self.term.max(message.term);
         if message.created {
-            let Some(known) = self.known_before_start.take() else {
-                if self.may_be_in_future && self.waits_from.is_none() {
-                    self.waits_from = Some(message.revision.max(1));
-                    return Step::StartInFuture;
-                }
-                // If the store has reached the start, that may be the compacted revision itself.
-                self.starts_early |= message.revision < self.quiet_from;
-                return Step::Deliver(Vec::new());
-            };
-            self.move_to(message.revision, None);
-            let has_gap = message.revision > known;
+            return self.on_created(message.revision);
+        }
+        if message.events.is_empty() {
+            self.on_progress(&message);
+        }
+        Step::Deliver(self.take_new_events(message.events))
+    }
+
+    /// The server has created the watch, while its store was at `revision`.
+    fn on_created(&mut self, revision: i64) -> Step {
+        // A watch from the current revision learns here where it starts.
+        if let Some(known) = self.known_before_start.take() {
+            self.move_to(revision, None);
+            let has_gap = revision > known;
             return if has_gap { Step::ChangedBeforeStart } else { Step::Deliver(Vec::new()) };
         }
-        let mut events = message.events;
-        if events.is_empty() {
-            // A progress notification: everything up to its revision was seen. Those of the watch itself are rare, and
-            // limit how much history etcd reads when it resumes.
-            if message.is_stream_progress {
-                self.next = self.next.max(message.revision.saturating_add(1));
-            } else if message.revision >= self.quiet_from.max(self.next - 1) {
-                self.move_to(message.revision, None);
-            }
+        if self.may_be_in_future && self.waits_from.is_none() {
+            self.waits_from = Some(revision.max(1));
+            return Step::StartInFuture;
         }
+        // If the store has reached the start, that may be the compacted revision itself.
+        self.starts_early |= revision < self.quiet_from;
+        Step::Deliver(Vec::new())
+    }
+
+    /// A progress notification says that everything up to its revision was seen. The stream's notifications move only
+    /// `next`. The watch's own are rare, and also move the revision at which it resumes, which limits how much history
+    /// etcd reads then.
+    fn on_progress(&mut self, message: &Message) {
+        if message.is_stream_progress {
+            self.next = self.next.max(message.revision.saturating_add(1));
+        } else if message.revision >= self.quiet_from.max(self.next - 1) {
+            self.move_to(message.revision, None);
+        }
+    }
+
+    /// Returns the events that were not seen yet, in revision order, and moves past them.
+    fn take_new_events(&mut self, mut events: Vec<Change>) -> Vec<Change> {
         events.retain(|change| change.revision() >= self.next);
         events.sort_by_key(Change::revision);
         if let Some(last) = events.last() {
             let mut newest = events.iter().rev().take_while(|change| change.revision() == last.revision());
             self.move_to(last.revision(), newest.find_map(digest_of_put));
         }
-        Step::Deliver(events)
+        events
     }
 }
 
