@@ -1,11 +1,15 @@
 //! Sends one unary request, and sends it again where that is safe: deadline, retries and hedged reads.
 //!
-//! The deadline covers all attempts. A request that was not sent is sent to another endpoint. A read that gets no
-//! response for a second is also sent to another endpoint, and the first response is used. A write that was sent waits
-//! for its own response, because only the server knows whether it was applied. A write that may be repeated is sent to
-//! another endpoint only if that has overtaken the first: otherwise etcd is slow, and more copies would make it slower.
+//! The deadline covers all attempts. But it does not end an expensive request (a snapshot or a login) while an attempt
+//! that was sent is in flight.
+//!
+//! A request that was not sent is sent to another endpoint. A read that gets no response for a second is also sent to
+//! another endpoint, and the first response is used. A write that was sent waits for its own response, because only the
+//! server knows whether it was applied. A write that may be repeated is sent to another endpoint only if that has
+//! overtaken the first: otherwise etcd is slow, and more copies would make it slower.
 //! It is also copied once for each new leader of etcd, to a member that has reported that leader, because what a member
 //! has passed to the old one may be lost. So is a read that only the leader answers.
+//!
 //! [`RetryPolicy`] decides, [`RetryState`] applies its decisions, and this file waits for the events.
 
 mod state;
@@ -125,8 +129,8 @@ impl Transport {
                     Ok(response) => Break(state.on_response(&attempt, response)),
                     Err(status) => state.on_failure(&attempt, status),
                 },
-                others = self.wait_for_leader_after(silent_in_term) => {
-                    state.on_new_leader(others);
+                in_old_term = self.wait_for_leader_after(silent_in_term) => {
+                    state.on_new_leader(in_old_term);
                     continue;
                 }
                 () = sleep(wait) => state.on_timer(wait),
