@@ -6,6 +6,9 @@ use super::spec::{KeyKind, LastValue, PublishSpec};
 use crate::base::error::{Error, ErrorKind, Result};
 use crate::protocol::lease_client::Lease;
 
+/// The generation of the desired state with which a publisher starts. Each change begins the next one.
+pub(super) const FIRST_GENERATION: u64 = 1;
+
 /// The state of a registration, or of a [published key](crate::Kv::publish).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[repr(i32)]
@@ -33,7 +36,7 @@ pub(super) struct Status {
     is_paused: bool,
     /// The result of the health check; true without one. None while the task waits for the first.
     is_healthy: Option<bool>,
-    /// Counts the changes of the desired state, from 1.
+    /// Counts the changes of the desired state, from [`FIRST_GENERATION`].
     generation: u64,
     /// The newest generation for which a caller waits and which was not tried yet. 0 if there is none.
     awaited_generation: u64,
@@ -68,12 +71,12 @@ impl Status {
             value: spec.value.as_slice().into(),
             is_paused: false,
             is_healthy: (!spec.has_health_check).then_some(true),
-            generation: 1,
+            generation: FIRST_GENERATION,
             is_ended_by_owner: false,
             is_replaced_by_owner: false,
             is_left_to_expire: false,
             last_value: None,
-            awaited_generation: u64::from(!spec.background),
+            awaited_generation: if spec.background { 0 } else { FIRST_GENERATION },
             lease: None,
             exists: false,
             state: RegistrationState::Recovering,
