@@ -34,7 +34,7 @@ async fn main() -> Result<()> {
         println!("{old:?} is now {new:?}");
         if new.end {
             // Fails if the program is already exiting and has dropped the receiver.
-            exit_sender.send(()).unwrap_or_default();
+            let _ = exit_sender.send(());
         }
     });
     settings.on_error(|problem| println!("nothing changes: {problem}"));

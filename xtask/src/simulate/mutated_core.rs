@@ -37,7 +37,7 @@ pub(super) fn prepare(root: &Path, copy: &Path) -> Result<()> {
         let is_needed = name != CORE && !copy.starts_with(&original) && !name.as_encoded_bytes().starts_with(b".");
         if is_needed && fs::read_link(&link).ok().as_ref() != Some(&original) {
             // There is an old link only if the checkout has moved.
-            fs::remove_file(&link).unwrap_or_default();
+            let _ = fs::remove_file(&link);
             symlink(&original, &link).with_context(|| link.display().to_string())?;
         }
     }

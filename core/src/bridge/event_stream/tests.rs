@@ -25,7 +25,11 @@ fn notify_loop(events: &Arc<EventStream<u32>>) -> (Operation, Receiver<()>) {
     let (notify, notifications) = channel();
     let notified_events = Arc::clone(events);
     let work = async move {
-        notified_events.notify_loop(|| notify.send(()).unwrap_or_default()).await;
+        let on_event = || {
+            // Fails only if the test has dropped the receiver.
+            let _ = notify.send(());
+        };
+        notified_events.notify_loop(on_event).await;
         Ok(())
     };
     (Operation::start(&runtime(), "test", Timeout::Never, CancelToken::new(), work, drop), notifications)

@@ -208,7 +208,8 @@ impl CacheFileWriter {
     }
 
     async fn pause(&self, delay: Duration) {
-        Deadline::after(delay).run_within(self.tasks.closing()).await.unwrap_or_default();
+        // The timeout is the usual end of the pause. Closing ends it early.
+        let _ = Deadline::after(delay).run_within(self.tasks.closing()).await;
     }
 
     fn apply(&self, step: Step, content: Option<Content>) -> io::Result<()> {

@@ -134,7 +134,7 @@ impl GetBatcher {
         let may_send = self.0.may_send.notified();
         if waiting_get.should_wait() {
             // After the timeout, the get is sent all the same.
-            tokio::time::timeout(MAX_WAIT, may_send).await.unwrap_or_default();
+            let _ = tokio::time::timeout(MAX_WAIT, may_send).await;
         }
         // The first get that continues takes all waiting gets.
         let mut batch = waiting_get.take();

@@ -65,7 +65,7 @@ impl Transport {
         let mut stream = self.keep_alive(attempt).await?;
         sent.store(true, Ordering::Relaxed);
         // The queue of a new stream is empty. If the stream has failed already, reading from it reports that.
-        stream.requests.try_send(id).unwrap_or_default();
+        let _ = stream.requests.try_send(id);
         let ended = || Error::new(ErrorKind::Unavailable, OP).with_detail("the server ended the stream");
         Ok(stream.message().await?.ok_or_else(ended)?.ttl)
     }

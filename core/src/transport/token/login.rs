@@ -64,7 +64,7 @@ impl Tokens {
                         Err(error) => Err(error),
                     };
                     // The receiver no longer exists if the caller has stopped waiting.
-                    reply.send(renewed).unwrap_or_default();
+                    let _ = reply.send(renewed);
                 };
                 if closing {
                     tasks.spawn_surviving_close(renewal)

@@ -62,7 +62,7 @@ impl Transport {
                     break;
                 }
                 // Never fails: the transport owns the sender.
-                finished_probes.changed().await.unwrap_or_default();
+                let _ = finished_probes.changed().await;
             }
         }
     }

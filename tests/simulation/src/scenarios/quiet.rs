@@ -45,7 +45,8 @@ pub(super) async fn run(world: World) {
                     }
                 }
             };
-            timeout(duration, reading).await.unwrap_or_default();
+            // The timeout is the usual end: the loop returns only after a violation.
+            let _ = timeout(duration, reading).await;
         };
         read_for(delay).await;
         for _ in 0..3 {
