@@ -227,7 +227,8 @@ impl CacheFileWriter {
         let Err(error) = applied else { return };
         if error.kind() == io::ErrorKind::FileTooLarge {
             if progress.next != Some(Step::Replace) {
-                (progress.content, progress.next) = (None, None);
+                progress.content = None;
+                progress.next = None;
             }
         } else if !self.tasks.is_closing() || progress.next.is_some() {
             // The file may have an older state, which a touch must not mark as current.

@@ -166,7 +166,8 @@ impl Status {
 
     /// The instance is not in etcd, or no longer ours, for the reason that `state` says.
     pub(super) fn set_not_registered(&mut self, state: RegistrationState) {
-        (self.exists, self.state) = (false, state);
+        self.exists = false;
+        self.state = state;
     }
 
     /// Whether a caller waits for the next attempt, because it is the first one for the newest generation.
@@ -205,7 +206,8 @@ impl Status {
         let is_back = self.stored_generation > 0 && self.state == RegistrationState::Recovering;
         self.stored_generation = self.stored_generation.max(generation);
         self.failure = None;
-        (self.exists, self.state) = (true, RegistrationState::Registered);
+        self.exists = true;
+        self.state = RegistrationState::Registered;
         is_back
     }
 

@@ -198,7 +198,8 @@ impl Cursor {
             self.awaits_last_put = self.last_put.is_some();
             return History::Consistent;
         }
-        let (seen, quiet) = (self.quiet_from - 1, self.quiet_from..self.next);
+        let seen = self.quiet_from - 1;
+        let quiet = self.quiet_from..self.next;
         let has_reached_it = message.events.last().map_or(message.revision, Change::revision) >= seen;
         let mut repeated = message.events.iter().filter(|change| change.revision() == seen);
         // Only the first message that reaches that revision must have the put, so only it clears the flag.
@@ -217,7 +218,9 @@ impl Cursor {
             Some(start) if first <= start => Step::CanceledByServer,
             Some(_) if loses_nothing => {
                 self.waits_from = (first < self.quiet_from).then_some(first);
-                (self.quiet_from, self.starts_early, self.last_put) = (first.max(self.quiet_from), false, None);
+                self.quiet_from = first.max(self.quiet_from);
+                self.starts_early = false;
+                self.last_put = None;
                 Step::StartLater
             }
             _ => Step::Gone(ResyncCause::Compacted),
@@ -227,8 +230,11 @@ impl Cursor {
     /// Everything up to `revision` was seen, and the watch resumes there.
     fn move_to(&mut self, revision: i64, last_put: Option<u64>) {
         self.next = revision.saturating_add(1);
-        (self.quiet_from, self.starts_early, self.last_put) = (self.next, true, last_put);
-        (self.may_be_in_future, self.waits_from) = (false, None);
+        self.quiet_from = self.next;
+        self.starts_early = true;
+        self.last_put = last_put;
+        self.may_be_in_future = false;
+        self.waits_from = None;
     }
 
     /// Checks that the message continues what was seen. Only then does it move the position.

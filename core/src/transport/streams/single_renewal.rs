@@ -30,7 +30,9 @@ impl Transport {
     pub(crate) async fn renew_lease(&self, id: i64, deadline: Deadline, sent: &AtomicBool) -> Result<i64> {
         self.log_in(OP, deadline).await?;
         let mut attempts = InFlightAttempts::new(None);
-        let (mut avoid, mut awaits_leader, mut may_keep_token) = (Some(Vec::new()), false, true);
+        let mut avoid = Some(Vec::new());
+        let mut awaits_leader = false;
+        let mut may_keep_token = true;
         loop {
             if let Some(avoid) = avoid.take() {
                 attempts.make_room(true);
@@ -55,7 +57,8 @@ impl Transport {
                 in_old_term = self.wait_for_leader_after(silent_in_term) => (avoid, awaits_leader) = (Some(in_old_term), false),
                 () = sleep(SILENCE_TIMEOUT + self.slowness()) => {
                     attempts.ask_for_term();
-                    (avoid, awaits_leader) = ((!attempts.is_full()).then(|| attempts.endpoints()), true);
+                    avoid = (!attempts.is_full()).then(|| attempts.endpoints());
+                    awaits_leader = true;
                 }
             }
         }

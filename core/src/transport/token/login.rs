@@ -49,7 +49,9 @@ impl Tokens {
                     // A caller that ends with the client is dropped here. Closing would wait for its login.
                     tokio::task::yield_now().await;
                 }
-                let (tokens, own_tasks, authenticate) = (Arc::clone(self), tasks.clone(), authenticate.clone());
+                let tokens = Arc::clone(self);
+                let own_tasks = tasks.clone();
+                let authenticate = authenticate.clone();
                 let renewal = async move {
                     let turn = tokio::select! {
                         biased;

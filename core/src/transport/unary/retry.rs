@@ -122,7 +122,8 @@ impl Transport {
                 }
                 state.start_attempt(|attempt| router::send_unary(&self.0.router, method, needs_leader, attempt));
             }
-            let (wait, silent_in_term) = (state.time_to_wait(), state.silent_in_term());
+            let wait = state.time_to_wait();
+            let silent_in_term = state.silent_in_term();
             let flow = tokio::select! {
                 biased;
                 (attempt, result) = state.attempts.next_finished() => match result {
@@ -145,7 +146,8 @@ impl Transport {
     /// have not reported that leader.
     pub(in crate::transport) async fn wait_for_leader_after(&self, term: Option<u64>) -> Vec<EndpointId> {
         let Some(term) = term else { return std::future::pending().await };
-        let (mut terms, endpoints) = (self.0.router.shared.term.subscribe(), self.endpoints());
+        let mut terms = self.0.router.shared.term.subscribe();
+        let endpoints = self.endpoints();
         // A client that closes has no tasks for checks.
         let asking = join_all(endpoints.iter().map(|endpoint| endpoint.ask_for_term()));
         tokio::select! {
