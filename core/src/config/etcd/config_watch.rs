@@ -150,6 +150,7 @@ impl ConfigWatch {
                         }
                     }
                 }
+                // Another call was denied, which cleared the disk cache. Reads work again, so a snapshot refills it.
                 () = denial_ended => self.watch.add_snapshot(),
                 cached = self.fallback.cached_when_overdue() => {
                     let Cached { snapshot, age } = cached;

@@ -237,7 +237,7 @@ impl Cursor {
         self.waits_from = None;
     }
 
-    /// Checks that the message continues what was seen. Only then does it move the position.
+    /// Handles a cancellation first. Any other message moves the position only if it continues what was seen.
     pub(super) fn step(&mut self, message: Message, server: ServerFeatures) -> Step {
         if message.canceled {
             return match message.compact_revision {
@@ -248,6 +248,7 @@ impl Cursor {
         if self.is_other_cluster(message.cluster) {
             return Step::Gone(ResyncCause::OtherCluster);
         }
+        // If the member is behind and no lag is expected, the store may have been restored. A read must decide.
         if !self.may_lag && message.created && self.is_ahead_of(message.revision, message.term) {
             return Step::MemberBehind;
         }
@@ -255,6 +256,7 @@ impl Cursor {
             return Step::Gone(ResyncCause::Restored);
         }
         self.may_lag = false;
+        // The start is no longer in the future once the store has reached the revision before it.
         self.may_be_in_future &= message.revision.saturating_add(1) < self.next;
         if message.cluster != 0 {
             self.cluster = message.cluster;

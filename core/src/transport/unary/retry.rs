@@ -123,6 +123,7 @@ impl Transport {
                 state.start_attempt(|attempt| router::send_unary(&self.0.router, method, needs_leader, attempt));
             }
             let wait = state.time_to_wait();
+            // None until the request has been silent. With None, the arm for a new leader never completes.
             let silent_in_term = state.silent_in_term();
             let flow = tokio::select! {
                 biased;

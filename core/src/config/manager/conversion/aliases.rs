@@ -21,7 +21,8 @@ use crate::config::raw_value::{Entries, RawMap, RawValue};
 /// A map with more entries is taken for data, not for a structure.
 const MAX_FIELDS: usize = 1000;
 
-/// The result of a trial that the type accepts. It compares equal to an error without a particular cause.
+/// The result of a trial that the type accepts. `Cause` has no variant for success, so the trials do not tell it from
+/// an error without a particular cause.
 const ACCEPTED: Cause = Cause::Other;
 
 /// An entry of the merged document whose field may also be there under a second name.
