@@ -162,6 +162,7 @@ fn without_cargo_or_for_another_machine_it_says_to_use_an_archive() {
         (&["-DGOCORE_ETCD_CARGO=false"], "needs cargo"),
         (&["-DCMAKE_SYSTEM_NAME=FreeBSD"], "cross-compile"),
         (&["-DCMAKE_SYSTEM_NAME=Linux", "-DCMAKE_SYSTEM_PROCESSOR=riscv64"], "cross-compile"),
+        (&["-DCMAKE_SYSTEM_NAME=Linux", "-DCMAKE_C_COMPILER_TARGET=riscv64-linux-gnu"], "cross-compile"),
         (&["-DCMAKE_SYSTEM_NAME=Linux", "-DCMAKE_SYSROOT=/"], "cross-compile"),
     ] {
         let project = Project::new("");
