@@ -51,6 +51,10 @@ func main() {
 		runBench(os.Args[2], os.Args[3])
 		return
 	}
+	if os.Args[1] == "failures" {
+		runFailures(os.Args[2])
+		return
+	}
 	// Redirect stderr to stdout, so that a panic message is among the events. They are printed when a test fails.
 	if err := syscall.Dup3(1, 2, 0); err != nil {
 		panic(err)

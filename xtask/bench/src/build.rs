@@ -12,13 +12,43 @@ use gocore_etcd_tests::c::Library;
 
 use gocore_etcd_release::paths::workspace;
 
-/// The other packages, with the arguments for pip. etcd3 does not work with protobuf 4 or newer.
-pub(crate) const OTHER_PYTHON_CLIENTS: [(&str, &[&str]); 4] = [
-    ("etcetra", &["etcetra==0.1.19"]),
-    ("etcd-client-py", &["etcd-client-py==0.5.1"]),
-    ("etcd3", &["etcd3==0.12.0", "protobuf<4"]),
-    ("aetcd", &["aetcd==1.0.0"]),
-];
+/// Another Python package for etcd.
+#[derive(Clone, Copy)]
+pub(crate) struct Package {
+    pub(crate) name: &'static str,
+    pub(crate) version: &'static str,
+    /// What it needs to work, but does not declare.
+    undeclared: &'static [&'static str],
+}
+
+pub(crate) const AETCD: Package = Package { name: "aetcd", version: "1.0.0", undeclared: &[] };
+pub(crate) const ETCD3: Package =
+    Package { name: "etcd3", version: "0.12.0", undeclared: &["protobuf<4", "tenacity<7"] };
+pub(crate) const ETCD3GW: Package = Package { name: "etcd3gw", version: "2.8.0", undeclared: &[] };
+pub(crate) const ETCD_CLIENT_PY: Package = Package { name: "etcd-client-py", version: "0.5.1", undeclared: &[] };
+pub(crate) const ETCD_SDK_PYTHON: Package =
+    Package { name: "etcd-sdk-python", version: "0.0.7", undeclared: &["protobuf"] };
+pub(crate) const ETCETRA: Package = Package { name: "etcetra", version: "0.1.19", undeclared: &[] };
+
+impl Package {
+    /// A Python environment with this package. It is created once and then reused.
+    pub(crate) fn install(&self) -> Result<Python> {
+        let Package { name, version, undeclared } = self;
+        let package = format!("{name}=={version}");
+        let requirements = [&[package.as_str()], *undeclared].concat();
+        let venv = directory().join(name);
+        let python = Python::at(&venv.join("bin/python"));
+        let stamp = venv.join("installed");
+        if !fs::read_to_string(&stamp).is_ok_and(|installed| installed == requirements.join(" ")) {
+            eprintln!("installing {name} from PyPI, once ...");
+            Python::of_machine().run(["-m", "venv", "--clear", &venv.to_string_lossy()])?;
+            let pip = ["-m", "pip", "--quiet", "--disable-pip-version-check", "install"];
+            python.run(pip.into_iter().chain(requirements.iter().copied()))?;
+            fs::write(&stamp, requirements.join(" "))?;
+        }
+        Ok(python)
+    }
+}
 
 fn directory() -> PathBuf {
     gocore_etcd_release::paths::target().join("bench")
@@ -46,21 +76,6 @@ pub(crate) fn python() -> Result<Python> {
     // The directory must contain only the new wheel.
     let _ = fs::remove_dir_all(&out);
     Python::of_machine().install(&wheel(dist::PROFILE, &out)?, &directory().join("package"))
-}
-
-/// A Python environment with one of the other packages for etcd ([`OTHER_PYTHON_CLIENTS`]). It is created once and then
-/// reused.
-pub(crate) fn other_client_venv(name: &str, requirements: &[&str]) -> Result<Python> {
-    let venv = directory().join(name);
-    let (python, stamp) = (Python::at(&venv.join("bin/python")), venv.join("installed"));
-    if !stamp.exists() {
-        eprintln!("installing {name} from PyPI, once ...");
-        Python::of_machine().run(["-m", "venv", "--clear", &venv.to_string_lossy()])?;
-        let pip = ["-m", "pip", "--quiet", "--disable-pip-version-check", "install"];
-        python.run(pip.into_iter().chain(requirements.iter().copied()))?;
-        fs::write(&stamp, "")?;
-    }
-    Ok(python)
 }
 
 /// A benchmark process in Python.

@@ -10,9 +10,11 @@
 //! - [`surfaces`]: the same operations through the C and Python interfaces, and through other Python packages
 //! - [`worker`], [`build`]: the processes that run these operations
 //! - [`go`]: the comparison with the Go package go-core/etcd, for `--go`
+//! - [`failures`]: what this library and others do when something fails, for `--failures`
 //! - [`report`]: the tables with their targets, and the JSON output
 
 mod build;
+mod failures;
 mod go;
 mod hand_over;
 mod measure;
@@ -58,6 +60,9 @@ fn run(options: &Options) -> Result<()> {
     }
     if options.compares_with_go {
         return runtime()?.block_on(go::run(&options.go, options.library.as_deref()));
+    }
+    if options.compares_failures {
+        return runtime()?.block_on(failures::run(&options.failures));
     }
     let etcd = Etcd::locate()?;
     let report = runtime()?.block_on(measure_all(etcd, options))?;

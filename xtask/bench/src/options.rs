@@ -34,6 +34,12 @@ pub(crate) struct Options {
     pub(crate) compares_with_go: bool,
     #[command(flatten)]
     pub(crate) go: GoOptions,
+    /// Show only what this library and others do when something fails: the table of docs/comparison.md
+    #[arg(long = "failures", id = "failures")]
+    #[arg(conflicts_with_all = ["seconds", "json", "core_only", "surfaces_only", "rolling_only", "library", "go"])]
+    pub(crate) compares_failures: bool,
+    #[command(flatten)]
+    pub(crate) failures: FailureOptions,
     /// Run as the process that uses this library in the comparison with the Go package
     #[arg(long, hide = true, num_args = 2, value_names = ["PREFIX", "ENDPOINTS"])]
     pub(crate) worker: Vec<String>,
@@ -57,4 +63,12 @@ pub(crate) struct GoOptions {
     /// With --go: print the table of docs/performance.md
     #[arg(long)]
     pub(crate) markdown: bool,
+}
+
+#[derive(clap::Args)]
+#[group(id = "failure_options", requires = "failures", multiple = true)]
+pub(crate) struct FailureOptions {
+    /// With --failures: how often each situation is run
+    #[arg(long, default_value_t = 1, value_parser = clap::value_parser!(u8).range(1..=100))]
+    pub(crate) runs: u8,
 }

@@ -12,12 +12,15 @@ use gocore_etcd_core::{Client, ClientConfig};
 use serde_json::{Value, json};
 use tokio::runtime::Runtime;
 
-use super::build::{self, OTHER_PYTHON_CLIENTS};
+use super::build::{self, Package};
 use super::measure::{RoundDurations, Samples, Work, alternate_all};
 use super::options::Options;
 use super::report::millis;
 use super::work;
 use super::worker::Worker;
+
+/// The other Python packages that are measured.
+const OTHER_PYTHON_CLIENTS: [Package; 4] = [build::ETCETRA, build::ETCD_CLIENT_PY, build::ETCD3, build::AETCD];
 
 /// The measurements of one operation.
 pub(crate) struct Table {
@@ -86,8 +89,8 @@ impl Workers {
             Worker::start(name, command)
         };
         let python = build::python()?;
-        let start_other = |(name, requirements): &(&'static str, &[&str])| {
-            start(name, build::python_worker(&build::other_client_venv(name, requirements)?, "peer.py"), &[name])
+        let start_other = |package: &Package| {
+            start(package.name, build::python_worker(&package.install()?, "peer.py"), &[package.name])
         };
         Ok(Workers {
             c: start("C", Command::new(build::c("worker", library)?), &[])?,

@@ -1,0 +1,53 @@
+//! `cargo xtask bench --failures`: what this library and others do when something fails. It prints the table of
+//! `docs/comparison.md`.
+//!
+//! - [`libraries`]: the compared libraries
+//! - [`program`]: a process that uses one of them
+//! - [`situations`]: the failures, each on an etcd of its own
+//! - [`table`]: formats the outcomes
+
+mod libraries;
+mod program;
+mod situations;
+mod table;
+
+use anyhow::{Context, Result, bail};
+use futures_util::future::join_all;
+use gocore_etcd_tests::Etcd;
+
+use super::options::FailureOptions;
+use libraries::{COLUMNS, Installed};
+use situations::SITUATIONS;
+use table::{Observation, Outcome};
+
+pub(crate) async fn run(options: &FailureOptions) -> Result<()> {
+    let etcd = Etcd::locate()?;
+    let installed: Vec<_> = COLUMNS.into_iter().flatten().map(Installed::of).collect::<Result<_>>()?;
+    println!("gocore_etcd {}, {etcd}; runs of each situation: {}\n", env!("CARGO_PKG_VERSION"), options.runs);
+    // Each row is printed when it is ready, so that a failure loses no other row.
+    print!("{}", table::head());
+    let mut all_were_run = true;
+    for situation in SITUATIONS {
+        let mut observations = Vec::new();
+        for _ in 0..options.runs {
+            // The libraries run at the same time, because they mostly wait.
+            let outcomes = join_all(installed.iter().map(|installed| (situation.run)(installed))).await;
+            for (Installed { library, .. }, outcome) in installed.iter().zip(outcomes) {
+                let outcome = outcome.with_context(|| library.name()).unwrap_or_else(|why| {
+                    eprintln!("{}: {why:#}", situation.title);
+                    all_were_run = false;
+                    Outcome::from("**not run**")
+                });
+                observations.push(Observation { library: library.name(), outcome });
+            }
+        }
+        print!("{}", table::row(situation.title, &observations));
+    }
+    if !all_were_run {
+        bail!("a situation could not be set up for a library");
+    }
+    Ok(())
+}
+
+#[cfg(test)]
+mod tests;
