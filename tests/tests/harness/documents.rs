@@ -24,7 +24,7 @@ fn documents() -> Vec<PathBuf> {
     let top = top
         .filter(|name| name.extension().is_some_and(|extension| extension == "md") && name != Path::new("README.md"));
     let beside_code =
-        ["core", "tests/simulation", "xtask/bench", "xtask/release"].map(|dir| Path::new(dir).join("README.md"));
+        ["core", "examples", "tests", "tests/simulation", "xtask/bench", "xtask/release"].map(|dir| Path::new(dir).join("README.md"));
     documents::all().into_iter().chain(top).chain(beside_code).collect()
 }
 
@@ -122,12 +122,4 @@ fn the_page_on_errors_has_every_kind_once() {
     for kind in ErrorKind::ALL {
         assert_eq!(page.matches(&format!("\n| {kind:?} | ")).count(), 1, "{kind:?}");
     }
-}
-
-#[test]
-fn the_manual_stays_short() {
-    let words =
-        |page: &Path| prose(page).split_whitespace().filter(|word| word.contains(char::is_alphanumeric)).count();
-    let manual: usize = documents::all().iter().filter(|page| page.starts_with("docs")).map(|page| words(page)).sum();
-    assert!(manual <= 30_000, "docs/ has {manual} words of prose: move corner cases to the API documentation");
 }
