@@ -57,11 +57,11 @@ async fn the_first_program_prints_the_error_and_fails_if_etcd_refuses_its_writes
     needs!(Python);
     let server = Server::plain().await;
     server.client().await.alarm(AlarmAction::Activate, AlarmType::Nospace, None).await.expect("etcd is full");
-    let [program, same] = ["README.md", "docs/getting-started.md"].map(|page| documents::blocks_of(page, "python"));
-    assert_eq!(program[0].code, same[0].code);
     let python = Python::with_package().unwrap_or_else(|why| panic!("{why:#}"));
-    let code = program[0].code.replace("127.0.0.1:2379", &server.endpoint());
-    let output = python.command().args(["-c", &code]).output().expect("it runs");
-    assert_eq!(output.status.code(), Some(1), "{output:?}");
-    assert!(String::from_utf8_lossy(&output.stderr).contains("ResourceExhaustedError"), "{output:?}");
+    for page in ["README.md", "docs/getting-started.md"] {
+        let code = documents::blocks_of(page, "python")[0].code.replace("127.0.0.1:2379", &server.endpoint());
+        let output = python.command().args(["-c", &code]).output().expect("it runs");
+        assert_eq!(output.status.code(), Some(1), "{page}: {output:?}");
+        assert!(String::from_utf8_lossy(&output.stderr).contains("ResourceExhaustedError"), "{page}: {output:?}");
+    }
 }
