@@ -181,6 +181,8 @@ impl<T: DeserializeOwned + Send + Sync + 'static, State> Manager<T, State> {
     /// - A default of `null` accepts any value. An empty map or list accepts any entries, and a write can remove them.
     /// - The items of a list are compared with the default's items, if those are all of one kind. If strict, the names
     ///   in an item get the defaults' spelling, and `null` for a list is an empty list.
+    ///
+    /// Write a default as `5.0` if environment variables and flags may set a fraction.
     pub fn strict(self, strict: bool) -> Self {
         self.set_up(|setup| setup.strict = strict)
     }

@@ -23,6 +23,9 @@ use crate::config::manager::gocore_etcd_config_manager;
 /// `message` may be NULL; a base with a history records it, and others refuse it. `timeout_ms`: as for
 /// gocore_etcd_config_manager_read. Each request to etcd takes at most the client's request timeout.
 ///
+/// Without a timeout, the call can retry for ever while another client keeps saving. In `path`, the index after the
+/// last item of a list adds one.
+///
 /// Ownership: borrows `manager`; the caller frees `*err`. Threads: any; blocks, and runs the validator. Errors:
 /// INVALID_ARGUMENT, also if the result is refused, or if the path leads into a scalar or beyond the end of a list;
 /// MALFORMED if the base is not valid YAML; READ_ONLY; RESOURCE_EXHAUSTED if it is too large for etcd; UNAVAILABLE,
