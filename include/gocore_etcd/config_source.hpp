@@ -150,7 +150,8 @@ public:
     explicit ConfigSource(gocore_etcd_config_source *handle) noexcept : handle_(handle) {}
 
     /// Opens the configuration in the file `path`/`name`.yaml, which needs no client. An empty path is the current
-    /// directory, an empty name "config". Reads nothing yet. Empty on an error.
+    /// directory, an empty name "config". Reads nothing yet. Empty on an error. See gocore_etcd_config_source_open_file
+    /// for the syntax, for watches, and for files in containers.
     static std::optional<ConfigSource> file(const std::string &path, const std::string &name, Error &error) noexcept
     {
         const char *directory = detail::c_string(path, "invalid argument: path: must not contain NUL", error);
@@ -218,7 +219,8 @@ public:
             return found;
         });
     }
-    /// Replaces the whole document. Returns the revision, or 0 for a file.
+    /// Replaces the whole document. Returns the revision, or 0 for a file. See gocore_etcd_config_source_save for its
+    /// limits.
     int64_t save(const std::string &json, const ConfigSaveOptions &options, Error &error) const noexcept
     {
         const auto given = detail::to_c(options, error);
@@ -312,7 +314,8 @@ public:
         });
     }
     /// Saves exactly the bytes of a version again, and returns the revision. ConfigVersion::previous undoes the last
-    /// change. The errors are those of load_version and save, and CONFLICT if another client saves during the call.
+    /// change. The errors are those of load_version and save, and CONFLICT if another client saves during the call. See
+    /// gocore_etcd_config_source_rollback for nested configurations.
     int64_t rollback(int64_t version, const ConfigSaveOptions &options, Error &error) const noexcept
     {
         int64_t revision = 0;
@@ -335,7 +338,8 @@ public:
                                                             detail::ErrorOut(error));
         });
     }
-    /// Deletes all recorded versions and their stored documents. The configuration stays. False on an error.
+    /// Deletes all recorded versions and their stored documents. The configuration stays. False on an error. See
+    /// gocore_etcd_config_source_forget_history for where old values remain.
     bool forget_history(Timeout timeout, Error &error) const noexcept
     {
         return gocore_etcd_config_source_forget_history(handle_.get(), timeout.for_request(), detail::ErrorOut(error)) ==

@@ -111,7 +111,8 @@ impl EtcdSource {
     /// other: watchers see one change, and a source with a [history](EtcdSource::with_history) records a new version.
     ///
     /// With `None`, it undoes the last change. If that was not recorded, the state before it is taken from etcd's own
-    /// revisions, or from the newest version once those are compacted. Sends four requests for a version.
+    /// revisions, or from the newest version once those are compacted. Sends four requests for a version. The very
+    /// first save has no earlier version to return to.
     ///
     /// A key that other clients have added and deleted again is only found in the last 32 revisions of the cluster;
     /// after that, the change before it is undone. A configuration includes those nested in it, so a rollback of
@@ -142,7 +143,8 @@ impl EtcdSource {
     }
 
     /// Deletes all recorded versions and their copies, with one request. The configuration stays, and the next version
-    /// is 1 again. etcd itself keeps deleted values until its next compaction.
+    /// is 1 again. etcd itself keeps deleted values until its next compaction. Until then, a rollback can restore them.
+    /// The versions of `billing` also contain a nested `billing/eu`, so forget both.
     ///
     /// # Errors
     /// PermissionDenied if the user may not write the history.
