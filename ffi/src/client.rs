@@ -234,7 +234,8 @@ fn key_from_parts(
 /// must daemonize before it first uses the library.
 ///
 /// `timeout_ms`: 0 is the configuration's `close_timeout_ms`, else 10 s. Releasing takes at most 5 s of it, even if
-/// etcd is unavailable; the rest is for callbacks that still run.
+/// etcd is unavailable; the rest is for callbacks that still run. It waits for etcd only if the client has left
+/// something there. Even a released lock leaves its lease, for up to a TTL.
 ///
 /// The work of gocore_etcd_election_run is asked to stop. Its leadership is kept until it has returned, unless it is
 /// the caller, and so are the locks with the same TTL. This takes at most half of the time for releasing, and ends

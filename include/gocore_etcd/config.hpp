@@ -12,7 +12,8 @@
 GOCORE_ETCD_BEGIN
 
 /// TLS settings. Each PEM document is given as a file name or as a string. If all are empty, the system's CA
-/// certificates are trusted, and there is no client certificate. The fields are those of gocore_etcd_tls_config.
+/// certificates are trusted, and there is no client certificate. gocore_etcd_tls_config describes the fields, and when
+/// the files are read again. The server's certificate is always verified.
 struct Tls {
     std::string ca_file = {}, ca_pem = {}, cert_file = {}, cert_pem = {}, key_file = {}, key_pem = {}, server_name = {};
 };
@@ -38,10 +39,12 @@ struct Config {
 
 /// Further settings of a client, for Client::connect_with. Empty fields select the default.
 struct ConnectOptions {
-    /// A directory for the last known instances of services and configurations. See Client::connect.
+    /// A directory for the last known instances of services and configurations. See Client::connect, and
+    /// gocore_etcd_client_config for the rules of its files.
     std::string cache_dir = {};
     /// A file with the user's password, in place of Config::password. It is read again whenever the client
-    /// authenticates, so the password can change while the client runs.
+    /// authenticates, so the password can change while the client runs. If the file can no longer be read, the last
+    /// password stays in use and a warning is logged.
     std::string password_file = {};
     /// Constant labels of all metrics, which distinguish the clients of one program.
     std::map<std::string, std::string> metric_labels = {};

@@ -64,7 +64,8 @@ class Client(
             sources and managers start with them. It is created with mode 0700; several programs may use it. A
             leading ``~/`` is the home directory.
         password_file: a file with the password, in place of ``password``. Line breaks at its end are ignored. It is
-            read again whenever the client authenticates, so the password can change while the client runs.
+            read again whenever the client authenticates, so the password can change while the client runs. If the file
+            can no longer be read, the last password stays in use and a warning is logged.
         metric_labels: constant labels of all metrics, which distinguish the clients of one program.
 
     Raises:
@@ -83,6 +84,23 @@ class Client(
     for etcd for at most 4 s. What is not released by then ends with its TTL, and a warning is logged. If a lock or
     leadership was lost, its block raises LostError, with the body's exception as its ``__context__``.
 
+    These rules hold for the files in ``cache_dir``:
+
+    - Each file belongs to the endpoints, the user and the prefix of the client: with other endpoints, nothing is found.
+    - There is one file for each configuration and each service, with etcd's last response. That may be an outdated one,
+      "nothing is stored", or a lower revision after a restore. Views of keys have no file.
+    - A manager has a second file, with the last configuration that it has accepted. Programs that share a directory and
+      a configuration overwrite each other's, so each needs its own directory to start with that file.
+    - A change is written within about a second, and when the client is closed. If the user loses the permission to read
+      the keys, their files are deleted.
+    - Once a client has read or saved a configuration, or read a service, its further sources, managers and views never
+      start with an older one.
+    - A source that has started from a file reads the document again in the background. Otherwise the files cost no
+      requests.
+    - Files may be deleted at any time: a running program writes them again within a few seconds.
+    - A file that is damaged, or larger than 32 MiB, is ignored. If the disk is full, nothing is written. In both cases
+      a warning is logged, and the program continues.
+
     """
 
     def _finish_init(self) -> None:
@@ -99,6 +117,9 @@ class Client(
         Calls in flight in other threads, and later calls, raise ClosedError. If closing is interrupted, for instance by
         Ctrl-C, it continues in the background. Another call waits for it, and so does program exit.
 
+        It waits for etcd only if the client has left something there. Even a released lock leaves its lease, for up to
+        a TTL.
+
         The client's connections end too. One on which a TLS handshake or a request is under way ends after that, in
         the background.
 
@@ -107,6 +128,10 @@ class Client(
         leadership or a run, its lock is kept until it has ended, and so are the other locks with that TTL. This wait
         takes at most half of the timeout, and ends before the lease can expire; a warning then names the lock. There
         is no wait for the calling thread or task, for daemon threads, or at program exit.
+
+        The calling thread includes a signal handler that interrupts the work. Nor is there a wait for the thread of a
+        cancelled ``asyncio.to_thread``, or for a lock that is only kept in a variable. All such work can overlap with
+        that of the next owner.
 
         Args:
             timeout: how long to wait for etcd, in seconds; 5 is the default and the maximum.

@@ -88,8 +88,10 @@ class Client(
     async def close(self, *, timeout: Timeout = DEFAULT) -> None:  # type: ignore[override]
         """Release everything and close the client, as :meth:`gocore_etcd.Client.close`.
 
-        If cancelled, closing continues in the background. Another call waits for it, and so does program
-        exit.
+        If cancelled, closing continues in the background. Another call waits for it, and so does program exit.
+
+        To limit the call, pass a ``timeout``. ``asyncio.wait_for`` does not shorten the wait for running work, so it
+        can time out before anything is released.
         """
         await self._close(timeout)
 
