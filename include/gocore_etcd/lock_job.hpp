@@ -178,7 +178,8 @@ std::vector<Job> jobs_of(const gocore_etcd_job_listing *listing)
 template <typename Client> class WithJobs {
 public:
     /// Starts the job `name` if no host has started it in this period. Empty if one has, while an earlier run or
-    /// another client holds the lock `name`, and on an error. It takes at most the client's request timeout.
+    /// another client holds the lock `name`, and on an error. It takes at most the client's request timeout. If the
+    /// response to its claim of the period is lost, the client recognizes its own claim.
     [[nodiscard]] std::optional<JobRun> once(const std::string &name, const OnceOptions &options,
                                           Error &error) const noexcept
     {

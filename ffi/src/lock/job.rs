@@ -103,6 +103,8 @@ impl gocore_etcd_run {
 /// the lock `name`. The job can then still be started in this period. `timeout_ms`: at most the client's request
 /// timeout, which 0 selects.
 ///
+/// If the response to its claim of the period is lost, the client recognizes its own claim.
+///
 /// Ownership: the caller frees `*run` and `*err`. Threads: any; blocks for a few requests. Errors: INVALID_ARGUMENT;
 /// MALFORMED if the job's record cannot be read or is due more than 5 minutes in the future; UNAVAILABLE,
 /// DEADLINE_EXCEEDED or LOST, after which the period may count as interrupted; CLOSED. Since 0.3.
