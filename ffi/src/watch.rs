@@ -44,6 +44,10 @@ pub type gocore_etcd_kv_watch_callback =
 /// has its next changes, after a compaction or a restore, its last update is a GOCORE_ETCD_UPDATE_PROBLEM with the
 /// status COMPACTED (see gocore_etcd_error_compact_revision).
 ///
+/// For a lossless watch, let etcd keep its history for longer than the longest outage or break of the consumer. With
+/// etcd older than 3.4.31 or 3.5.13, or with its gRPC proxy, add 20 minutes, because there an idle watch takes that
+/// long to learn the current revision.
+///
 /// With a `start_revision`, the watch starts with the changes of that revision instead of a snapshot. If the store has
 /// not reached the revision yet, the watch waits for it. A snapshot still comes first if the changes are not available,
 /// because etcd has compacted them or refuses the watch at first, so no change is missed silently.

@@ -22,7 +22,9 @@ public:
     size_t size() const noexcept { return gocore_etcd_kv_view_len(handle_.get()); }
     /// The revision of the store up to which the view contains all changes. 0 before the first read.
     int64_t revision() const noexcept { return gocore_etcd_kv_view_revision(handle_.get()); }
-    /// How long changes may have been missing from the view. Zero while changes arrive as they happen.
+    /// How long changes may have been missing from the view. Zero while changes arrive as they happen. If etcd stops
+    /// answering without closing the connection, the age stays 0 until the client notices that: within 6 s, or 25 s
+    /// behind etcd's gRPC proxy.
     Milliseconds age() const noexcept { return Milliseconds(gocore_etcd_kv_view_age(handle_.get())); }
 
     /// One key. Empty if the view does not have it, and on an error.

@@ -22,7 +22,10 @@ struct GOCORE_ETCD_ABI_TAG WatchOptions {
     bool no_put = false;
     bool no_delete = false;
     /// Whether the handler gets every change however slow it is: nothing is coalesced, and only the first update can be
-    /// a snapshot. If etcd no longer has the next changes, the last update is a problem with the status COMPACTED.
+    /// a snapshot. If etcd no longer has the next changes, the last update is a problem with the status COMPACTED. So
+    /// let etcd keep its history for longer than the longest outage or break of the handler. With etcd older than
+    /// 3.4.31 or 3.5.13, or with its gRPC proxy, add 20 minutes, because there an idle watch takes that long to learn
+    /// the current revision.
     bool lossless = false;
     /// False starts from now, unless there is a `start_revision`. The watch then has every write that begins after the
     /// call has returned. For that, the call blocks for one read, and has its errors.
@@ -36,6 +39,8 @@ public:
     /// order and each one once, until the subscription ends. A range with settings for reading, such as a limit, is
     /// refused. If changes can no longer be read, after a compaction or because the handler is too slow, a new snapshot
     /// follows. Closing or destroying the client ends the watch, and no handler begins after that. Empty on an error.
+    ///
+    /// Changes are coalesced only if no handler begins for a second while more than 4,096 changes or 32 MiB wait.
     template <typename Handler> Subscription watch(const Range &range, Handler &&handler, Error &error) const noexcept
     {
         return watch(range, WatchOptions(), std::forward<Handler>(handler), error);

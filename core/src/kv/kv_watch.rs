@@ -138,8 +138,9 @@ impl WatchOptions {
     /// history for longer than the longest outage or break of the consumer.
     ///
     /// A watch whose keys do not change learns the store's revision within about 6 s. etcd confirms it only every 10 to
-    /// 20 minutes before 3.4.31 and 3.5.13, and through its gRPC proxy. Then add that time to the history, or such a watch can end although it has missed
-    /// nothing. The version that counts is that of the member that the client asked when it connected.
+    /// 20 minutes before 3.4.31 and 3.5.13, and through its gRPC proxy. Then add that time to the history, or such a
+    /// watch can end although it has missed nothing. The version that counts is that of the member that the client
+    /// asked when it connected.
     pub fn lossless(mut self, lossless: bool) -> Self {
         self.lossless = lossless;
         self

@@ -156,6 +156,9 @@ pub extern "C" fn gocore_etcd_service_view_revision(view: *const gocore_etcd_ser
 /// the view. If the process has not run for 6 s, it counts from when it last ran, until etcd answers.
 /// A message that has arrived during that pause counts as an answer, at the time when it is read.
 ///
+/// If etcd stops answering without closing the connection, the age stays 0 until the client notices that: within 6 s,
+/// or 25 s behind etcd's gRPC proxy.
+///
 /// Ownership: borrows `view`; returns 0 if it is NULL. Threads: any; never waits. Errors: none; 0 in a forked child.
 /// Since 0.2.
 #[unsafe(no_mangle)]
