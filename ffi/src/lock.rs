@@ -18,6 +18,9 @@
 //! last renewal may be more than a third of the TTL old when it begins. Waiters with short timeouts can starve each
 //! other at an overloaded semaphore, because each counts as ahead while it waits. Use gocore_etcd_lock_try_acquire
 //! there.
+//!
+//! A crowded semaphore costs many requests, so let the threads or tasks of one program pass a local semaphore with the
+//! same limit first. Each contender obeys its own limit, so a limit can change during a deployment.
 
 pub mod callbacks;
 pub mod contenders;
@@ -185,7 +188,9 @@ pub extern "C" fn gocore_etcd_lock_key(lock: *const gocore_etcd_lock) -> *const 
 
 /// The fencing token. It increases strictly from owner to owner of this lock, until the cluster is restored from a
 /// backup. Pass it to systems that can refuse a lower one. Holders of a shared lock have different tokens, in order
-/// of arrival, and all of them are valid.
+/// of arrival, and all of them are valid. So a system that checks tokens stores two numbers: the highest token of a
+/// writer, and the highest of all. It refuses a reader whose token is below the first, and a writer whose token is
+/// below the second.
 ///
 /// Ownership: borrows `lock`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.1.
 #[unsafe(no_mangle)]
