@@ -1,4 +1,4 @@
-// The three rules of run_as_leader in which C and C++ differ from other languages, see docs/elections.md.
+// The three rules of run_as_leader in which C and C++ differ from other languages, see election.hpp.
 // The arguments are the endpoint, and a user with a password. The user gets its permission after the event "denied".
 #include "check.hpp"
 
