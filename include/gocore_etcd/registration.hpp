@@ -159,7 +159,8 @@ public:
         });
     }
     /// Removes the instance from etcd. False on an error. A later call returns the result of the first. It takes at
-    /// most the client's request timeout.
+    /// most the client's request timeout. If etcd is unavailable or denies the removal, the error is DEADLINE_EXCEEDED.
+    /// The removal then continues in the background, and the instance stays listed until its TTL ends at the latest.
     bool deregister(Timeout timeout, Error &error) const noexcept
     {
         return gocore_etcd_registration_deregister(handle_.get(), timeout.for_request(), detail::ErrorOut(error)) ==

@@ -165,7 +165,7 @@ public:
     /// Reports that a call of the instance has failed, because it could not be reached or did not answer. Picks avoid
     /// it for 20 s, longer than a dead instance stays listed with the default TTL. Then a single call tries it, and
     /// another one every 20 s, until report_success or until it is registered anew. If all instances are avoided, all
-    /// are returned again.
+    /// are returned again. An avoided instance is used again at once if its paused registration is resumed.
     void report_failure(const Descriptor &instance) const noexcept
     {
         report(instance, gocore_etcd_service_view_report_failure);

@@ -188,7 +188,7 @@ pub extern "C" fn gocore_etcd_service_call_free(call: *mut gocore_etcd_service_c
 /// Reports that a call of `instance` has failed, because it could not be reached or did not answer. Picks avoid it for
 /// 20 s, longer than a dead instance stays listed with the default TTL. Then a single call tries it, and another one
 /// every 20 s, until gocore_etcd_service_view_report_success or until it is registered anew. If all instances are
-/// avoided, all are returned again.
+/// avoided, all are returned again. An avoided instance is used again at once if its paused registration is resumed.
 ///
 /// This concerns the picks of this view, and nothing else. It is ignored if the instance is no longer listed at this
 /// address.

@@ -239,8 +239,8 @@ fn set_paused(
 /// `timeout_ms`: at most the client's request timeout, which 0 selects.
 ///
 /// Ownership: borrows `registration`; the caller frees `*err`. Threads: any; blocks for one request. Errors:
-/// INVALID_ARGUMENT; DEADLINE_EXCEEDED if etcd is unavailable: the removal continues in the background, and the lease
-/// ends by itself after its TTL. Since 0.2.
+/// INVALID_ARGUMENT; DEADLINE_EXCEEDED if etcd is unavailable or denies the removal: that continues in the background,
+/// and the lease ends by itself after its TTL. Since 0.2.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_registration_deregister(
     registration: *mut gocore_etcd_registration,
