@@ -42,6 +42,12 @@ impl Client {
     /// Sends no request. Requests through [`Client::raw`] are not counted.
     /// [`ClientConfig::metric_label`](crate::ClientConfig::metric_label) adds constant labels.
     ///
+    /// Counters start at 0. The series of an operation appear with its first request, and those of an endpoint
+    /// disappear when it leaves the cluster.
+    ///
+    /// `gocore_etcd_missing` counts a configuration while its manager refuses the document, cannot parse it or may not
+    /// read it, or a change handler has failed. Each client that the manager's sources use counts it.
+    ///
     /// # Failed requests in etcd's own metrics and log
     /// Once it has started, a healthy client causes no failed request and no warning in etcd. Its routine checks carry
     /// its token, and never cause a login. The exceptions follow; etcd's gRPC proxy with passwords causes more.

@@ -95,6 +95,10 @@ class ClientBase:
         """Return the state of the client: its connection, the last error, and what it holds, such as locks.
 
         Sends no request. The result is a dict that can be returned as JSON, for instance by a health endpoint.
+
+        An endpoint that is not in use keeps its last known state. A watch's age counts from its last message. A resumed
+        watch is ``current`` while etcd sends the missed changes, which starts within 100 ms. If the process has not run
+        for 6 s, its watches are ``behind`` until etcd answers, and their age counts from when it last ran.
         """
         return self._native_client("client.status").status()
 
@@ -103,6 +107,12 @@ class ClientBase:
 
         The content type is ``text/plain; version=0.0.4``. For ``prometheus_client``, there is
         :class:`gocore_etcd.prometheus.Collector`.
+
+        Counters start at 0. The series of an operation appear with its first request, and those of an endpoint
+        disappear when it leaves the cluster.
+
+        ``gocore_etcd_missing`` counts a configuration while its manager refuses the document, cannot parse it or may
+        not read it, or a change handler has failed. Each client that the manager's sources use counts it.
         """
         return self._native_client("client.metrics").metrics()
 

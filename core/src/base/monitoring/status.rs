@@ -14,7 +14,7 @@ pub struct ClientStatus {
     pub connected: bool,
     /// When `connected` last changed, in seconds since 1970.
     pub since: u64,
-    /// The endpoints, with their health.
+    /// The endpoints, with their health. An endpoint that is not in use keeps its last known state.
     pub endpoints: Vec<EndpointStatus>,
     /// The last request that failed, including those of background tasks. It stays here after later requests have
     /// succeeded. If background tasks have ended unexpectedly, by a panic or with their runtime, it says that instead.
@@ -31,6 +31,10 @@ pub struct ClientStatus {
     pub leases: Vec<HoldingStatus>,
     /// What the program watches: keys, services, elections and configurations. `current`, or `behind` while the watch
     /// is disconnected or has not read its first state.
+    ///
+    /// A watch's age counts from its last message. A resumed watch is `current` while etcd sends the missed changes,
+    /// which starts within 100 ms. If the process or the client's runtime has not run for 6 s, its watches are `behind`
+    /// until etcd answers, and their age counts from when it last ran.
     pub watches: Vec<HoldingStatus>,
 }
 
