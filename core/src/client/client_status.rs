@@ -48,20 +48,8 @@ impl Client {
     /// `gocore_etcd_missing` counts a configuration while its manager refuses the document, cannot parse it or may not
     /// read it, or a change handler has failed. Each client that the manager's sources use counts it.
     ///
-    /// # Failed requests in etcd's own metrics and log
-    /// Once it has started, a healthy client causes no failed request and no warning in etcd. Its routine checks carry
-    /// its token, and never cause a login. The exceptions follow; etcd's gRPC proxy with passwords causes more.
-    /// - etcd refuses a `Range` when a client connects to an etcd with users, or probes a member after a slow, failed
-    ///   or cancelled request, because probes have no token. If the client's certificate names no user, etcd also logs
-    ///   an error.
-    /// - etcd counts a cancelled `Watch` when a client closes, or starts a watch, a lock or a registration after its
-    ///   JWT was replaced. A watch stream can only be ended by cancelling it.
-    /// - If the JWT of a client that only watches has expired, etcd refuses a `Range` every 20 s, as for a probe.
-    ///   Simple tokens and client certificates avoid that.
-    /// - If the JWT of an open watch has expired, some patch releases of etcd before 3.7 log "invalid auth token" every
-    ///   3 s until any key is written.
-    /// - etcd shows "invalid auth token", followed by a login, when a client becomes busy and uses a member that has
-    ///   not seen its simple token for `--auth-token-ttl`. The same happens if tokens last less than 30 s.
+    /// `docs/troubleshooting.md` in the repository lists the few failed requests that a healthy client causes in etcd's
+    /// own metrics and log.
     pub fn metrics(&self) -> String {
         self.monitor().metrics().prometheus_text(&self.status(), &self.monitor().missing())
     }
