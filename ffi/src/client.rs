@@ -153,8 +153,8 @@ pub extern "C" fn gocore_etcd_client_is_connected(client: *const gocore_etcd_cli
 /// seconds since 1970. Sends no request.
 ///
 /// An endpoint that is not in use keeps its last known state. A watch's age counts from its last message. A resumed
-/// watch is `current` while etcd sends the missed changes, which starts within 100 ms. If the process has not run for 6
-/// s, its watches are `behind` until etcd answers, and their age counts from when it last ran.
+/// watch is `current` while etcd sends the missed changes, which starts within 100 ms. If the process has not run for
+/// 6 s, its watches are `behind` until etcd answers, and their age counts from when it last ran.
 ///
 /// Ownership: the caller frees `*json` with gocore_etcd_string_free, and `*err`. Threads: any; never waits. Errors:
 /// INVALID_ARGUMENT. Since 0.2.

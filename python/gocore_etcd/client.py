@@ -89,8 +89,9 @@ class Client(
     - Each file belongs to the endpoints, the user and the prefix of the client: with other endpoints, nothing is found.
     - There is one file for each configuration and each service, with etcd's last response. That may be an outdated one,
       "nothing is stored", or a lower revision after a restore. Views of keys have no file.
-    - A manager has a second file, with the last configuration that it has accepted. Programs that share a directory and
-      a configuration overwrite each other's, so each needs its own directory to start with that file.
+    - A manager has a second file, with the last configuration that it has accepted. Programs with the same directory
+      and configuration overwrite this file for each other. So a program that starts with its last accepted settings
+      needs a directory of its own.
     - A change is written within about a second, and when the client is closed. If the user loses the permission to read
       the keys, their files are deleted.
     - Once a client has read or saved a configuration, or read a service, its further sources, managers and views never
@@ -126,12 +127,14 @@ class Client(
         Work in other threads and tasks is told to stop: ``is_held()`` is False and ``wait_lost()`` returns, but
         ``on_lost`` handlers do not run. If the work is that of ``run_as_leader``, or the ``with`` block of a lock, a
         leadership or a run, its lock is kept until it has ended, and so are the other locks with that TTL. This wait
-        takes at most half of the timeout, and ends before the lease can expire; a warning then names the lock. There
-        is no wait for the calling thread or task, for daemon threads, or at program exit.
+        takes at most half of the timeout, and ends before the lease can expire; a warning then names the lock.
 
-        The calling thread includes a signal handler that interrupts the work. Nor is there a wait for the thread of a
-        cancelled ``asyncio.to_thread``, or for a lock that is only kept in a variable. All such work can overlap with
-        that of the next owner.
+        It does not wait for the following work, which can therefore overlap with that of the next owner:
+
+        - work in the calling thread or task, also if a signal handler makes the call;
+        - work in daemon threads, or in the thread of a cancelled ``asyncio.to_thread``;
+        - work under a lock or leadership that is only kept in a variable;
+        - work that still runs at program exit.
 
         Args:
             timeout: how long to wait for etcd, in seconds; 5 is the default and the maximum.

@@ -115,8 +115,9 @@ pub struct gocore_etcd_client_config {
     ///   found.
     /// - There is one file for each configuration and each service, with etcd's last response. That may be an outdated
     ///   one, "nothing is stored", or a lower revision after a restore. Views of keys have no file.
-    /// - A manager has a second file, with the last configuration that it has accepted. Programs that share a directory
-    ///   and a configuration overwrite each other's, so each needs its own directory to start with that file.
+    /// - A manager has a second file, with the last configuration that it has accepted. Programs with the same
+    ///   directory and configuration overwrite this file for each other. So a program that starts with its last
+    ///   accepted settings needs a directory of its own.
     /// - A change is written within about a second, and when the client is closed. If the user loses the permission to
     ///   read the keys, their files are deleted.
     /// - Once a client has read or saved a configuration, or read a service, its further sources, managers and views
@@ -128,8 +129,8 @@ pub struct gocore_etcd_client_config {
     ///   cases a warning is logged, and the program continues.
     pub cache_dir: *const c_char,
     /// A file with the user's password, in place of `password`. Line breaks at its end are ignored. It is read again
-    /// whenever the client authenticates, so the password can change while the client runs. If the file can no longer be
-    /// read, the last password stays in use and a warning is logged. NULL: none. Since 0.3.
+    /// whenever the client authenticates, so the password can change while the client runs. If the file can no longer
+    /// be read, the last password stays in use and a warning is logged. NULL: none. Since 0.3.
     pub password_file: *const c_char,
     /// Constant labels of all metrics, which distinguish the clients of one program. NULL: none. Since 0.3.
     pub metric_labels: *const gocore_etcd_metadata,
