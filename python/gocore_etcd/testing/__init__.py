@@ -124,7 +124,7 @@ class Etcd:
                 holds, give the key, for example ``client.key("locks", "jobs/cleanup")``.
 
         The locks of a client that have the same TTL share a lease, and so do its leaderships. An instance of a service
-        is registered again at once, with a new lease.
+        is registered again at once, with a new lease. A plain ``client.lease`` notices its end at its next renewal.
 
         Raises:
             LookupError: there is no such lease or key in etcd (any more).
