@@ -1,6 +1,6 @@
 //! The results of reads and watches. In Python they behave like frozen dataclasses.
 //!
-//! They are native because a watch creates several for every change. That takes 1.5 µs less than creating two Python
+//! They are native because a watch creates several for every change. That is faster than creating Python
 //! dataclasses from a tuple, and runs no Python code.
 
 use gocore_etcd_core as core;
@@ -266,8 +266,8 @@ fn dataclass_repr(value: &Bound<'_, PyAny>, fields: &Fields) -> PyResult<String>
     Ok(format!("{}({})", value.get_type().name()?, fields.join(", ")))
 }
 
-/// An attribute of a real dataclass with the same fields. It is created when it is first read, because that takes a
-/// third of the time that importing the package would take.
+/// An attribute of a real dataclass with the same fields. It is created when it is first read, because creating it
+/// earlier would slow down the import of the package.
 #[pyclass(frozen)]
 struct LazyDataclassAttribute {
     attribute: &'static str,

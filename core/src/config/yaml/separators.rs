@@ -24,7 +24,7 @@ impl Separators {
         if text.contains("\u{85}") {
             text = Cow::Owned(text.replace("\r\u{85}", "\n\n").replace("\u{85}", "\n"));
         }
-        // Counting the two characters separately takes a tenth of the time of counting both at once.
+        // Counting the two characters separately is faster than counting both at once.
         let unrestored = text.matches("\u{2028}").count() + text.matches("\u{2029}").count();
         if unrestored == 0 {
             return Ok((text, Self { marks: [LINE, PARAGRAPH], unrestored }));

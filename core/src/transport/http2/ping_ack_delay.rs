@@ -2,7 +2,7 @@
 //!
 //! Go's gRPC server sends a ping whenever it receives a message, to measure the bandwidth. For a get, that ping arrives
 //! with the response. Acknowledging it at once costs a system call, and work for the server, before the caller gets its
-//! response: 8 % of the time of a get. After one tick, the acknowledgement is usually sent with the next request.
+//! response. After one tick, the acknowledgement is usually sent with the next request.
 
 use std::future::Future;
 use std::io::{self, IoSlice};
