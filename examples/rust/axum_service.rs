@@ -1,7 +1,10 @@
 //! A whole web service: settings with a secret, a health check, work on the leader only, and a graceful end.
 //!
-//! It needs the variables `ETCDCTL_ENDPOINTS` and `LISTEN`, and its settings in etcd, `billing.yaml` or variables. Run
-//! its test with `gocore-etcd test-server -- cargo test --bin axum_service`.
+//! It needs the variables `ETCDCTL_ENDPOINTS` and `LISTEN`, and starts only with the settings `database` (`host:port`)
+//! and `api_key`. They come from the configuration `billing` in etcd, from `billing.yaml`, or from `BILLING_DATABASE`
+//! and `BILLING_API_KEY`. Run its test with `gocore-etcd test-server -- cargo test --bin axum_service`.
+//!
+//! It needs the crates axum, serde, tokio with the feature `signal`, and secrecy with the feature `serde`.
 
 use std::ops::ControlFlow;
 use std::sync::Arc;

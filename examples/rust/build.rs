@@ -3,8 +3,8 @@
 use std::path::PathBuf;
 use std::{env, fs};
 
-/// One needs aws-lc-rs, which the workspace does not build, and the other one is the example `grpc_client`.
-const TESTED_ELSEWHERE: [&str; 2] = ["crypto_providers", "grpc_with_tonic"];
+/// The program of this section needs aws-lc-rs, which the workspace does not build.
+const TESTED_ELSEWHERE: &str = "crypto_providers";
 
 fn main() {
     let page = "../../docs/rust.md";
@@ -14,7 +14,7 @@ fn main() {
         let heading = section.lines().next().unwrap_or_default().trim_start_matches(['#', ' ']);
         let name = heading.to_lowercase().replace(' ', "_").replace('\'', "");
         // A second program in a section would repeat the name of its module, which does not compile.
-        for block in section.split("```rust,ignore\n").skip(1).filter(|_| !TESTED_ELSEWHERE.contains(&&*name)) {
+        for block in section.split("```rust,ignore\n").skip(1).filter(|_| name != TESTED_ELSEWHERE) {
             let (program, _) = block.split_once("\n```").expect("the end of the block");
             let (program, main) = match program.split_once("#[tokio::test]\nasync fn ") {
                 Some((_, test)) => (program.replace("tokio::test", "tokio::main"), test.split('(').next()),

@@ -6,17 +6,11 @@ use gocore_etcd_core::Document;
 use gocore_etcd_tests::cargo::{build_files, cargo, remove_package_env};
 use gocore_etcd_tests::fixtures::{WAIT_TIMEOUT, client_of};
 use gocore_etcd_tests::skip::skips_long_test_outside_ci;
-use gocore_etcd_tests::{Etcd, Server, documents, eventually};
+use gocore_etcd_tests::{Etcd, Server, eventually};
 use tokio::io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader};
 use tokio::net::{TcpListener, TcpSocket, TcpStream};
 use tokio::process::{Child, Command};
 use tokio::time::timeout;
-
-#[test]
-fn the_recipe_is_the_example() {
-    let (_, example) = include_str!("../axum_service.rs").split_once("\n\n").expect("a comment comes first");
-    assert!(documents::blocks_of("docs/recipes.md", "rust").iter().any(|block| block.code == example));
-}
 
 #[test]
 fn its_own_test_passes_with_the_test_server() {

@@ -1,5 +1,5 @@
-//! The watches in docs/c-and-cpp.md, with the page's `main` and commands, print each change, end at Enter, and print why
-//! they cannot start.
+//! The watches of `examples/c/callbacks.c`, with the commands of its first comment, print each change, end at Enter,
+//! and print why they cannot start.
 
 use std::path::Path;
 use std::process::Stdio;
@@ -15,14 +15,12 @@ use tokio::time::timeout;
 
 use crate::fixtures::{compile, compile_with, run, write_source};
 
-/// The text of the page's blocks in this language that have one of these words.
-fn blocks_with(language: &str, words: &[&str]) -> String {
-    let blocks = documents::blocks_of("docs/c-and-cpp.md", language).into_iter().map(|block| block.code);
-    blocks.filter(|code| words.iter().any(|word| code.contains(word))).collect()
-}
+const PROGRAM: &str = include_str!("../../../examples/c/callbacks.c");
 
-fn program() -> String {
-    blocks_with("c", &["print_flags", "print_instances", "print_settings"])
+/// The command in the program's first comment that begins with these words.
+fn documented_command(start: &str) -> &'static str {
+    let mut commands = PROGRAM.lines().filter_map(|line| line.strip_prefix(" *   "));
+    commands.find(|command| command.starts_with(start)).expect(start)
 }
 
 struct Example {
@@ -31,11 +29,10 @@ struct Example {
 }
 
 impl Example {
-    /// Only the address of etcd is replaced.
     fn start(file: &str, code: &str, server: &Server, dir: &Path) -> Self {
-        let source = write_source(file, &code.replace("127.0.0.1:2379", &server.endpoint()));
+        let source = write_source(file, code);
         let mut command = Command::new(compile(source.to_str().expect("text")));
-        command.current_dir(dir).kill_on_drop(true);
+        command.arg(server.endpoint()).current_dir(dir).kill_on_drop(true);
         command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped());
         let mut child = command.spawn().expect("it starts");
         Self { lines: BufReader::new(child.stdout.take().expect("a pipe")).lines(), child }
@@ -71,7 +68,7 @@ async fn the_documented_watches_print_each_change_and_their_errors() {
     let (server, dir) = (Server::plain().await, tempfile::tempdir().expect("a directory"));
     let client = client_of(&server).await;
 
-    let mut example = Example::start("watches.c", &program(), &server, dir.path());
+    let mut example = Example::start("watches.c", PROGRAM, &server, dir.path());
     example.assert_prints("all flags:").await;
     client.kv().put("/flags/dark", "on").await.expect("put");
     example.assert_prints("/flags/dark is set").await;
@@ -83,22 +80,22 @@ async fn the_documented_watches_print_each_change_and_their_errors() {
     example.assert_prints("a:80 is available").await;
     instance.deregister().await.expect("deregister");
     example.assert_prints("a:80 is gone").await;
-    run_in_shell(&blocks_with("sh", &["gocore-etcd register"]), &server).await;
+    run_in_shell(documented_command("gocore-etcd register"), &server).await;
     example.assert_prints("10.0.0.5:8080 is available").await;
     example.assert_prints("10.0.0.5:8080 is gone").await;
 
     fs::write(dir.path().join("billing.yaml"), "port: 1").expect("written");
     example.press_enter().await;
     example.assert_prints("the port was 8080, and is now 1").await;
-    run_in_shell(&blocks_with("sh", &["gocore-etcd config set"]), &server).await;
+    run_in_shell(documented_command("gocore-etcd config set"), &server).await;
     example.assert_prints("the port was 1, and is now 9090").await;
     // Refused, so the next line is that of the `unset`.
     run_in_shell("gocore-etcd config set billing port 80a", &server).await;
-    run_in_shell(&blocks_with("sh", &["gocore-etcd config unset"]), &server).await;
+    run_in_shell(documented_command("gocore-etcd config unset"), &server).await;
     example.assert_prints("the port was 9090, and is now 1").await;
     example.assert_ends().await;
 
-    let without_client = program().replace("(client, stdout)", "(NULL, stdout)");
+    let without_client = PROGRAM.replace("(client, stdout)", "(NULL, stdout)");
     let errors = Example::start("failing_watches.c", &without_client, &server, dir.path()).assert_ends().await;
     assert_eq!(errors.matches("invalid argument").count(), 3, "{errors}");
 }
@@ -106,7 +103,9 @@ async fn the_documented_watches_print_each_change_and_their_errors() {
 #[tokio::test]
 async fn the_documented_owner_of_a_watch_can_be_destroyed_inside_another_handler() {
     needs!(Cplusplus, Sanitizer("address"));
-    let code = blocks_with("cpp", &["struct Backend"]) + "#include \"destroyed_in_handler.hpp\"\n";
+    let blocks = documents::blocks_of("docs/c-and-cpp.md", "cpp");
+    let backend = blocks.into_iter().find(|block| block.code.contains("struct Backend")).expect("the page has it");
+    let code = backend.code + "#include \"destroyed_in_handler.hpp\"\n";
     let program = compile_with(&write_source("backend.cpp", &code).to_string_lossy(), &["-fsanitize=address"]);
     let server = Server::plain().await;
     run(program, vec![server.endpoint()]).await;

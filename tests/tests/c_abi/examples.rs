@@ -4,9 +4,11 @@ use std::fs;
 use std::process::Command;
 use std::time::{Duration, Instant};
 
+use etcd_client::{AlarmAction, AlarmType};
 use gocore_etcd_tests::{Agent, Proxy, Server, skip_or_fail_in_ci};
 
 use crate::fixtures::{compile, compile_with, has_cplusplus, root, run};
+use crate::readme::assert_first_program_has_written;
 
 const WAIT_TIMEOUT: Duration = Duration::from_secs(60);
 
@@ -47,6 +49,25 @@ async fn the_examples_of_locks_and_elections_print_each_step() {
         for expected in expected {
             assert!(printed.contains(expected), "{example} does not say {expected}: {printed}");
         }
+    }
+}
+
+#[tokio::test]
+async fn the_first_program_and_the_event_loop_do_their_writes_and_fail_if_etcd_refuses_them() {
+    let server = Server::plain().await;
+    let [first, event_loop] =
+        ["examples/c/first.c", "examples/c/event_loop.c"].map(|file| compile(&root().join(file).to_string_lossy()));
+    let output = run(first.clone(), vec![server.endpoint()]).await;
+    assert_eq!(String::from_utf8_lossy(&output.stdout), "10.0.0.5:8080\n{\"server\":{\"port\":8080}}\n");
+    assert_first_program_has_written(&server).await;
+    let output = run(event_loop.clone(), vec![server.endpoint()]).await;
+    assert!(output.stdout.starts_with(b"written at revision "), "{output:?}");
+
+    server.client().await.alarm(AlarmAction::Activate, AlarmType::Nospace, None).await.expect("etcd is full");
+    for program in [first, event_loop] {
+        let output = tokio::process::Command::new(program).arg(server.endpoint()).output().await.expect("it runs");
+        assert_eq!(output.status.code(), Some(1), "{output:?}");
+        assert!(String::from_utf8_lossy(&output.stderr).contains("resource exhausted"), "{output:?}");
     }
 }
 

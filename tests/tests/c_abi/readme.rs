@@ -12,6 +12,14 @@ use crate::fixtures::{compile_with, has_cplusplus, run, write_source};
 /// The keys that the first program of each language leaves in etcd.
 const WRITTEN_KEYS: [&str; 2] = ["/apps/billing/cleanup/last", "/apps/billing/config/api/server.port"];
 
+/// The first program in C is an example, so `examples.rs` runs that one.
+pub(crate) async fn assert_first_program_has_written(server: &Server) {
+    for key in WRITTEN_KEYS {
+        let written = server.client().await.kv_client().get(key, None).await.expect("get");
+        assert_eq!(written.kvs().len(), 1, "{key}");
+    }
+}
+
 /// The program takes its endpoint from the variable `ENDPOINT`, so that it can be used again.
 fn compile_program(program: &Block, language: &str, args: &[&str]) -> PathBuf {
     let (document, line) = program.path_and_line.rsplit_once(':').expect("with a line");
@@ -43,9 +51,8 @@ async fn the_documents_programs_compile_without_a_warning_and_do_what_they_say()
             let output = run("env".into(), vec![format!("ENDPOINT={}", server.endpoint()), compiled]).await;
             println!("{}: {}", program.path_and_line, String::from_utf8_lossy(&output.stdout));
         }
-        for key in WRITTEN_KEYS {
-            let written = server.client().await.kv_client().get(key, None).await.expect("get");
-            assert_eq!(written.kvs().len(), 1, "{language} wrote {key}");
+        if language == "cpp" {
+            assert_first_program_has_written(&server).await;
         }
         // Snippets that are not run are compiled together in one file. `#line` makes the compiler report their place.
         let mut all = String::new();
@@ -65,11 +72,9 @@ async fn the_documents_programs_compile_without_a_warning_and_do_what_they_say()
 async fn the_first_programs_print_the_error_and_fail_if_etcd_refuses_their_writes() {
     let server = Server::plain().await;
     server.client().await.alarm(AlarmAction::Activate, AlarmType::Nospace, None).await.expect("etcd is full");
-    let start = "docs/getting-started.md";
-    let places = [(start, "c", 0), (start, "c", 1), ("docs/c-and-cpp.md", "c", 1)];
-    for (page, language, index) in places.into_iter().chain(has_cplusplus().then_some((start, "cpp", 0))) {
-        let program =
-            documents::blocks_of(page, language).into_iter().filter(|block| block.runs).nth(index).expect("a program");
+    for language in ["c"].into_iter().chain(has_cplusplus().then_some("cpp")) {
+        let blocks = documents::blocks_of("docs/getting-started.md", language);
+        let program = blocks.into_iter().find(|block| block.runs).expect("a program");
         let mut command = Command::new(compile_program(&program, language, &[]));
         let output = command.env("ENDPOINT", server.endpoint()).output().expect("it runs");
         assert_eq!(output.status.code(), Some(1), "{}: {output:?}", program.path_and_line);

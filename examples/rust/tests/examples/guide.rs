@@ -7,7 +7,7 @@ use std::time::Duration;
 use gocore_etcd_core::{Descriptor, JobState};
 use gocore_etcd_release::dev_build::DevBuild;
 use gocore_etcd_tests::fixtures::client_of;
-use gocore_etcd_tests::{Etcd, Server, documents, eventually, repeat_if_stalled};
+use gocore_etcd_tests::{Etcd, Server, eventually, repeat_if_stalled};
 use tempfile::{TempDir, tempdir};
 use tokio::net::{TcpListener, TcpSocket};
 use tokio::process::{Child, Command};
@@ -147,12 +147,6 @@ async fn requests_with_reqwest_succeed_beside_a_dead_and_a_frozen_instance() {
         }
     })
     .await;
-}
-
-#[test]
-fn the_program_for_tonic_is_the_example() {
-    let (_, example) = include_str!("../../grpc_client.rs").split_once("\n\n").expect("a comment comes first");
-    assert!(documents::blocks_of("docs/rust.md", "rust").iter().any(|block| block.code == example));
 }
 
 #[tokio::test]

@@ -1,4 +1,4 @@
-//! The manual's lines for CMake, with the repository and with an archive's `CMakeLists.txt`.
+//! The manual's lines for CMake, with the repository and with an archive's `CMakeLists.txt`; and that of the examples.
 
 use std::env::consts::ARCH;
 use std::fs;
@@ -151,6 +151,39 @@ fn a_library_that_a_subdirectory_has_found_serves_the_whole_project() {
     let installed = format!("-DCMAKE_PREFIX_PATH={}", Installation::new().prefix().display());
     run_successfully(project.configure_with(root(), &[&installed, "-DGOCORE_ETCD_CARGO=false"]));
     project.build();
+}
+
+/// Each program in C++ takes seconds, and other tests compile them all. So this builds only one of them.
+#[test]
+fn the_project_of_the_examples_has_every_program_and_builds_with_the_installed_library() {
+    if skips_long_test_outside_ci(INSTALLED_TREE) {
+        return;
+    }
+    needs!(Cplusplus, Program("cmake"));
+    let build = tempfile::tempdir().expect("a directory");
+    let mut configure = Command::new("cmake");
+    configure.arg("-S").arg(root().join("examples")).arg("-B").arg(build.path());
+    configure.arg(format!("-DCMAKE_PREFIX_PATH={}", Installation::new().prefix().display()));
+    configure.arg("-DCMAKE_EXPORT_COMPILE_COMMANDS=ON");
+    let messages = String::from_utf8(run_successfully(configure).stdout).expect("text");
+    let commands = fs::read_to_string(build.path().join("compile_commands.json")).expect("generated");
+
+    let mut targets = vec!["cpp_job".to_owned()];
+    for language in ["c", "cpp"] {
+        for entry in fs::read_dir(root().join("examples").join(language)).expect(language) {
+            let name = entry.expect(language).file_name().into_string().expect("text");
+            let source = format!("{language}/{name}");
+            if messages.contains(&format!("Leaving out {source},")) {
+                continue;
+            }
+            assert!(commands.contains(&format!("/{source}\"")), "examples/CMakeLists.txt lacks {source}");
+            targets.extend(name.strip_suffix(".c").map(|program| format!("c_{program}")));
+        }
+    }
+    let mut cmake = Command::new("cmake");
+    cmake.arg("--build").arg(build.path()).arg("--target").args(targets);
+    run_successfully(cmake);
+    assert!(build.path().join("c/lock").is_file() && build.path().join("cpp/job").is_file());
 }
 
 #[test]
