@@ -1,6 +1,13 @@
 #!/bin/sh
 # Changes a value for the canaries, runs ./smoke-test, and then changes it for all instances.
 # See "A few instances first" in docs/recipes.md.
+#
+# - Lengthen --bake to the time that your program needs to use a new value.
+# - Set CANARIES and INSTANCES to how many of each must run. INSTANCES includes the canaries. It should exceed CANARIES,
+#   or the last step can succeed with only the canaries left.
+# - The user needs the role billing-operators of "Users and permissions" in docs/deployment.md, with both billing and
+#   billing-canary in place of api.
+# - After SIGKILL, the script cannot empty the overlay.
 
 set -e
 
