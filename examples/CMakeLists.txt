@@ -12,7 +12,6 @@ set(CMAKE_CXX_STANDARD 17)
 
 find_package(gocore_etcd REQUIRED)
 find_package(Threads REQUIRED)
-find_package(PkgConfig)
 
 # example(c/lock.c) adds the target c_lock, which builds the program c/lock.
 # A second argument names a package of pkg-config. Without that package, the example is left out.
@@ -20,19 +19,22 @@ function(example source)
   get_filename_component(language "${source}" DIRECTORY)
   get_filename_component(name "${source}" NAME_WE)
   set(target "${language}_${name}")
-  set(libraries gocore_etcd::gocore_etcd Threads::Threads)
+  set(flags "")
   if(ARGC GREATER 1)
-    if(PKG_CONFIG_FOUND)
-      pkg_check_modules(${ARGV1} QUIET IMPORTED_TARGET ${ARGV1})
-    endif()
-    if(NOT TARGET PkgConfig::${ARGV1})
+    # Not pkg_check_modules, whose many calls of pkg-config take over 10 s for grpc++.
+    execute_process(COMMAND pkg-config --cflags --libs ${ARGV1}
+      OUTPUT_VARIABLE flags RESULT_VARIABLE status ERROR_QUIET)
+    if(NOT status EQUAL 0)
       message(STATUS "Leaving out ${source}, because pkg-config has not found ${ARGV1}")
       return()
     endif()
-    list(APPEND libraries PkgConfig::${ARGV1})
+    separate_arguments(flags UNIX_COMMAND "${flags}")
   endif()
   add_executable(${target} "${source}")
-  target_link_libraries(${target} PRIVATE ${libraries})
+  set(compile_flags "${flags}")
+  list(FILTER compile_flags INCLUDE REGEX "^-[DI]")
+  target_compile_options(${target} PRIVATE ${compile_flags})
+  target_link_libraries(${target} PRIVATE gocore_etcd::gocore_etcd Threads::Threads ${flags})
   set_target_properties(${target} PROPERTIES OUTPUT_NAME "${name}" RUNTIME_OUTPUT_DIRECTORY "${language}")
 endfunction()
 
