@@ -23,8 +23,8 @@ fn documents() -> Vec<PathBuf> {
         fs::read_dir(root()).expect("the workspace").map(|entry| PathBuf::from(entry.expect("entry").file_name()));
     let top = top
         .filter(|name| name.extension().is_some_and(|extension| extension == "md") && name != Path::new("README.md"));
-    let beside_code =
-        ["core", "examples", "tests", "tests/simulation", "xtask/bench", "xtask/release"].map(|dir| Path::new(dir).join("README.md"));
+    let beside_code = ["core", "examples", "tests", "tests/simulation", "xtask/bench", "xtask/release"]
+        .map(|dir| Path::new(dir).join("README.md"));
     documents::all().into_iter().chain(top).chain(beside_code).collect()
 }
 
