@@ -23,11 +23,10 @@ use table::{Observation, Outcome};
 pub(crate) async fn run(options: &FailureOptions) -> Result<()> {
     let etcd = Etcd::locate()?;
     let installed: Vec<_> = COLUMNS.into_iter().flatten().map(Installed::of).collect::<Result<_>>()?;
-    println!("gocore_etcd {}, {etcd}; runs of each situation: {}\n", env!("CARGO_PKG_VERSION"), options.runs);
-    // Each row is printed when it is ready, so that a failure loses no other row.
-    print!("{}", table::head());
+    let mut table = table::head();
     let mut all_were_run = true;
     for situation in SITUATIONS {
+        eprintln!("{} ...", situation.title);
         let mut observations = Vec::new();
         for _ in 0..options.runs {
             // The libraries run at the same time, because they mostly wait.
@@ -41,8 +40,11 @@ pub(crate) async fn run(options: &FailureOptions) -> Result<()> {
                 observations.push(Observation { library: library.name(), outcome });
             }
         }
-        print!("{}", table::row(situation.title, &observations));
+        table += &table::row(situation.title, &observations);
     }
+    // At the end, so that the programs' logs do not stand between the rows.
+    println!("\ngocore_etcd {}, {etcd}; runs of each situation: {}", env!("CARGO_PKG_VERSION"), options.runs);
+    print!("\n{table}");
     if !all_were_run {
         bail!("a situation could not be set up for a library");
     }

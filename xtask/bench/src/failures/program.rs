@@ -6,7 +6,7 @@
 //! | command | what the program does | later events |
 //! |---|---|---|
 //! | `connect` | creates the client | |
-//! | `lock` | waits for a lock; in Python, it enters its `with` block | `lost`, if the library reports that |
+//! | `lock` | waits for [`LOCK`]; in Python, it enters its `with` block | `lost`, if the library reports that |
 //! | `renew` | renews the lock each second, if the library leaves that to its user | `not_acquired`, `error` |
 //! | `unlock` | releases the lock, within the timeout | |
 //! | `get` | reads a key | |
@@ -26,6 +26,8 @@ use tokio::time::timeout;
 
 use super::libraries::Installed;
 
+/// The name of the lock that the programs take.
+pub(super) const LOCK: &str = "job";
 /// The keys of the service that the programs register and watch.
 pub(super) const SERVICE: &str = "/go-core/services/api/";
 /// How long a result is awaited.

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use anyhow::{Context, Result, bail};
-use etcd_client::{Client as PlainClient, DeleteOptions, EventType, WatchOptions, WatchStream};
+use etcd_client::{Client as PlainClient, EventType, GetOptions, KeyValue, WatchOptions, WatchStream};
 use futures_util::future::LocalBoxFuture;
 use gocore_etcd_tests::clock::boottime;
 use gocore_etcd_tests::process::Event;
@@ -12,7 +12,7 @@ use serde_json::json;
 use tokio::time::{sleep, timeout};
 
 use super::libraries::{Installed, Login};
-use super::program::{Answer, MAX_WAIT, Program, SERVICE, Settings};
+use super::program::{Answer, LOCK, MAX_WAIT, Program, SERVICE, Settings};
 use super::table::Outcome;
 
 const TTL: Duration = Duration::from_secs(3);
@@ -164,15 +164,16 @@ async fn holder_cut_off(library: &Installed) -> Result<Outcome> {
 
 async fn key_deleted(library: &Installed) -> Result<Outcome> {
     let mut scene = Scene::with_holder(library).await?;
+    // Each library has its own layout of keys.
+    let all = scene.operator.get("", Some(GetOptions::new().with_all_keys())).await?;
+    let key = all.kvs().iter().map(KeyValue::key).find(|key| String::from_utf8_lossy(key).contains(LOCK));
     let began = boottime();
-    let response = scene.operator.delete("", Some(DeleteOptions::new().with_all_keys())).await?;
-    if response.deleted() != 1 {
-        bail!("the lock had {} keys", response.deleted());
-    }
+    scene.operator.delete(key.context("the lock has no key")?, None).await?;
     scene.report(|how, at| Outcome::timed(format!("{how} after {{}}"), at.saturating_sub(began))).await
 }
 
 async fn lock_is_taken(library: &Installed) -> Result<Outcome> {
+    // Not every library renews the first lock.
     let settings = Settings { ttl: 6 * MAX_WAIT, ..DEFAULTS };
     let mut scene = Scene::start(library, &settings).await?;
     scene.program.execute("lock").await?;
@@ -264,8 +265,7 @@ async fn token_expires(library: &Installed) -> Result<Outcome> {
 }
 
 async fn etcd_frozen(library: &Installed, command: &str, settings: Settings) -> Result<Outcome> {
-    // With the short TTL, the lock would be lost while the call waits.
-    let mut scene = Scene::start(library, &Settings { ttl: 6 * MAX_WAIT, ..settings }).await?;
+    let mut scene = Scene::start(library, &settings).await?;
     scene.program.execute("get").await?;
     scene.program.execute("lock").await?;
     scene.server.freeze();
