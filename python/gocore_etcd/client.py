@@ -79,10 +79,15 @@ class Client(
     process of :mod:`multiprocessing` or Celery. In a forked child, the parent's clients raise WrongContextError; create
     a new one.
 
+    On Python 3.11 and 3.12, the library delays the end of a child of :mod:`multiprocessing` only for the threads that
+    exist when its target returns. As without the library, a thread that starts later cannot use an executor, and in a
+    process of Celery's billiard it is cut off. So join your threads in the target.
+
     If etcd is unavailable at the end of a ``with`` block, that raises no exception, and an exception from the block's
     body is passed on. Blocks that are exited directly after each other, of clients and of what they hold, together wait
     for etcd for at most 4 s. What is not released by then ends with its TTL, and a warning is logged. If a lock or
     leadership was lost, its block raises LostError, with the body's exception as its ``__context__``.
+    KeyboardInterrupt, SystemExit and CancelledError always propagate.
 
     These rules hold for the files in ``cache_dir``:
 

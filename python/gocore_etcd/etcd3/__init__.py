@@ -17,13 +17,31 @@ The page "Programs for python-etcd3" of the manual has the main differences from
   ``etcd3.exceptions``.
 - Revoking a lease that has ended has no effect. In python-etcd3, it is an error.
 - A transaction or watch with a range that ends before it starts is an error. In python-etcd3, it finds no keys.
+- ``members`` needs a quorum. In python-etcd3, it works without one.
+- All fields of a response's header except ``revision`` are 0. For leases, ``revision`` is 0 too.
+- A watch without permission ends with an error. In python-etcd3, it stays silent.
+- ``progress_notify`` has no effect. In python-etcd3, it causes empty responses.
 - When the client is closed, its watches end without an error.
 - A watch that falls behind gets one revision in each response, except while it catches up from a ``start_revision``.
 - Behind etcd's gRPC proxy, a watch of a single permitted key may skip changes as in python-etcd3, but warns of that.
 
-A client of one host lists the members at its first watch, and fails over only to those that answer with the listed
-ids. ``status``, ``hash`` and ``defragment`` stay with the given host. A client of several endpoints sends these calls
-to one that works.
+A client with a single ``host`` can fail over once it has a watch. If the host fails, the watches continue at another
+member, and other calls go there too until the host is back. A call still raises if it meets the failure before the
+watches do. If no member can be reached for some seconds, the client logs a warning.
+
+Such a client lists the members at its first watch, and fails over only to those that answer with the listed ids. So a
+client of a single server or of a gRPC proxy stays with its host. ``status``, ``hash`` and ``defragment`` always go to
+the given host. A client of several endpoints uses only those, and sends these three calls to one that works.
+
+These features are missing, and using them raises an explanatory error:
+
+- ``snapshot``. Use ``etcdctl snapshot save``.
+- gRPC stubs, channels and request messages, and ``watcher``. Use :meth:`gocore_etcd.Client.raw_call`.
+- ``endpoint_in_use``, and ``use``, ``fail``, ``is_failed`` and ``close`` of an ``Endpoint``. The client chooses and
+  closes endpoints itself.
+- A Unix socket as ``host``. Use an address with a port.
+- Credentials of gRPC. Use ``get_secure_creds``.
+- Most ``grpc_options``. ``Etcd3Client`` lists those that are accepted.
 """
 
 from . import etcdrpc, events, exceptions, leases, locks, members, transactions, utils, watch
