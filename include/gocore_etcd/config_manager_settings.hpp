@@ -40,7 +40,8 @@ struct GOCORE_ETCD_ABI_TAG ConfigManagerSettings {
     /// refused instead of logged, and write and update keep stored values that the defaults have no field for.
     bool strict = false;
     /// Whether the program starts with the configuration that it has accepted last, if the first read refuses the one
-    /// in etcd. That needs a client with a cache_dir. The log, last_error and age say that it is old.
+    /// in etcd. That needs a client with a cache_dir. The log, last_error and age say that it is old. Programs that
+    /// share a configuration each need their own cache_dir, or they overwrite each other's last accepted one.
     bool start_with_last_accepted = false;
     /// The start of the names of environment variables instead of `name`, for example if Kubernetes has a service with
     /// the name of the configuration. Empty: the name.

@@ -20,6 +20,9 @@ use crate::common::out::OutValue;
 /// are left for the next call. `timeout_ms`: how long to wait for the first callback; 0 is not at all. If none is due
 /// in that time, this is not an error.
 ///
+/// Pass a small `max` if your loop has little time for each turn. If you dispatch slow callbacks from a timer, pass a
+/// large one: with 0, their events can pile up. Callbacks that report a loss run first.
+///
 /// Closing the client does not end a call that waits. gocore_etcd_client_free does, and the remaining callbacks then
 /// run on threads of the library.
 ///

@@ -192,7 +192,8 @@ impl<T: DeserializeOwned + Send + Sync + 'static, State> Manager<T, State> {
     ///
     /// This needs a client with a [`cache_dir`](crate::ClientConfig::cache_dir), and concerns the first read and
     /// [`Manager::start_watch`]. A warning in the log, [`last_error`](Manager::last_error) and [`age`](Manager::age) say that
-    /// the configuration is old.
+    /// the configuration is old. Programs that share a configuration each need their own `cache_dir`, or they overwrite
+    /// each other's last accepted one.
     ///
     /// A source in etcd with a value that is not valid YAML gets its last accepted document too, while the other sources
     /// load as usual. A file with invalid YAML still fails the start.
