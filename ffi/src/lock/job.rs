@@ -106,8 +106,8 @@ impl gocore_etcd_run {
 /// If the response to its claim of the period is lost, the client recognizes its own claim.
 ///
 /// Ownership: the caller frees `*run` and `*err`. Threads: any; blocks for a few requests. Errors: INVALID_ARGUMENT;
-/// MALFORMED if the job's record cannot be read or is due more than 5 minutes in the future; UNAVAILABLE,
-/// DEADLINE_EXCEEDED or LOST, after which the period may count as interrupted; CLOSED. Since 0.3.
+/// MALFORMED if the job's record cannot be read or is due more than 5 minutes after both now and this call's due time;
+/// UNAVAILABLE, DEADLINE_EXCEEDED or LOST, after which the period may count as interrupted; CLOSED. Since 0.3.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_job_once(
     client: *mut gocore_etcd_client,

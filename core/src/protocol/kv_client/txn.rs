@@ -137,12 +137,14 @@ impl Op {
         Self::Put { key: key.into(), value: value.into(), lease }
     }
 
-    /// Write a key and return it as it was before. `lease`: the id of the key's lease, 0 for none.
+    /// Write a key and return it as it was before. `lease`: the id of the key's lease, 0 for none. The user
+    /// needs the permission to read the key too.
     pub fn put_with_prev(key: impl Into<Vec<u8>>, value: impl Into<Vec<u8>>, lease: i64) -> Self {
         Self::PutWithPrev { key: key.into(), value: value.into(), lease }
     }
 
-    /// Delete a key or a range, and return the deleted keys with their last values.
+    /// Delete a key or a range, and return the deleted keys with their last values. The user needs the permission to
+    /// read them too.
     pub fn delete_with_prev(range: impl Into<Range>) -> Self {
         Self::DeleteWithPrev(range.into())
     }
