@@ -91,7 +91,7 @@ fn main() -> ExitCode {
         Command::Wheel(options) => wheel::run(&options),
         Command::Dist(options) => dist::run(options),
         // The comparison of failures measures no speed.
-        Command::Bench(options) if options.compares_failures => run::program("bench", "dev", &typed_args()),
+        Command::Bench(options) if options.failures.is_selected => run::program("bench", "dev", &typed_args()),
         Command::Bench(_) => run::program("bench", gocore_etcd_release::dist::PROFILE, &typed_args()),
     };
     outcome.map_or_else(failure, |()| ExitCode::SUCCESS)

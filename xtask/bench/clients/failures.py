@@ -252,7 +252,7 @@ class Aetcd(Etcd3):
 
 
 class Etcetra(Program):
-    """etcetra. The block of a lock has a connection of its own, and cannot renew the lock."""
+    """etcetra. Each `with` block has a connection and a login of its own. A lock cannot be renewed."""
 
     async def connect(self) -> None:
         """Connect."""
@@ -270,8 +270,9 @@ class Etcetra(Program):
         await asyncio.wait_for(self.lock_block.aclose(), self.settings.timeout)
 
     async def get(self) -> None:
-        """Read a key."""
-        await self.client.get(KEY)
+        """Read a key, in a block of its own."""
+        async with self.etcd.connect() as client:
+            await client.get(KEY)
 
     async def register(self) -> None:
         """Put a key with a lease, and let the package renew that."""
@@ -308,8 +309,9 @@ class EtcdClientPy(Etcetra):
         await self.lock_block.enter_async_context(self.etcd.with_lock(options))
 
     async def get(self) -> None:
-        """Read a key."""
-        await self.client.get(KEY.encode())
+        """Read a key, in a block of its own."""
+        async with self.etcd.connect() as client:
+            await client.get(KEY.encode())
 
     async def register(self) -> None:
         """Tell that the package cannot put a key with a lease."""

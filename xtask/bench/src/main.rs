@@ -61,7 +61,7 @@ fn run(options: &Options) -> Result<()> {
     if options.compares_with_go {
         return runtime()?.block_on(go::run(&options.go, options.library.as_deref()));
     }
-    if options.compares_failures {
+    if options.failures.is_selected {
         return runtime()?.block_on(failures::run(&options.failures));
     }
     let etcd = Etcd::locate()?;

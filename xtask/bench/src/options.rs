@@ -4,6 +4,9 @@ use std::path::PathBuf;
 
 use super::rows::ROWS;
 
+const SPEED_OPTIONS: [&str; 9] =
+    ["seconds", "json", "core_only", "surfaces_only", "rolling_only", "tables", "library", "go", "go_options"];
+
 /// Measures how long operations take, also with plain etcd-client and other packages.
 #[derive(clap::Parser)]
 #[command(bin_name = "cargo xtask bench")]
@@ -34,10 +37,6 @@ pub(crate) struct Options {
     pub(crate) compares_with_go: bool,
     #[command(flatten)]
     pub(crate) go: GoOptions,
-    /// Show only what this library and others do when something fails: the table of docs/comparison.md
-    #[arg(long = "failures", id = "failures")]
-    #[arg(conflicts_with_all = ["seconds", "json", "core_only", "surfaces_only", "rolling_only", "library", "go"])]
-    pub(crate) compares_failures: bool,
     #[command(flatten)]
     pub(crate) failures: FailureOptions,
     /// Run as the process that uses this library in the comparison with the Go package
@@ -66,8 +65,11 @@ pub(crate) struct GoOptions {
 }
 
 #[derive(clap::Args)]
-#[group(id = "failure_options", requires = "failures", multiple = true)]
+#[group(id = "failure_options", requires = "failures", multiple = true, conflicts_with_all = SPEED_OPTIONS)]
 pub(crate) struct FailureOptions {
+    /// Show only what this library and others do when something fails: the table of docs/comparison.md
+    #[arg(long = "failures", id = "failures")]
+    pub(crate) is_selected: bool,
     /// With --failures: how often each situation is run
     #[arg(long, default_value_t = 1, value_parser = clap::value_parser!(u8).range(1..=100))]
     pub(crate) runs: u8,

@@ -17,7 +17,9 @@ use super::table::Outcome;
 
 const TTL: Duration = Duration::from_secs(3);
 const DEFAULTS: Settings = Settings { ttl: TTL, timeout: None, login: None, ca: None };
-const WITH_TIMEOUT: Settings = Settings { ttl: TTL, timeout: Some(Duration::from_secs(2)), login: None, ca: None };
+/// With this timeout, a loop that renews each second fails well within the TTL.
+const FOR_RENEWALS: Settings = Settings { ttl: TTL, timeout: Some(Duration::from_secs(1)), login: None, ca: None };
+const FOR_RELEASE: Settings = Settings { ttl: TTL, timeout: Some(Duration::from_secs(2)), login: None, ca: None };
 /// How long a lock is held before its failure. The failure then falls between two renewals.
 const HOLD_TIME: Duration = Duration::from_millis(1500);
 
@@ -60,7 +62,7 @@ pub(super) const SITUATIONS: [Situation; 12] = [
     },
     Situation {
         title: "etcd is frozen: a release with a timeout of 2 s",
-        run: |library| Box::pin(etcd_frozen(library, "unlock", WITH_TIMEOUT)),
+        run: |library| Box::pin(etcd_frozen(library, "unlock", FOR_RELEASE)),
     },
     Situation {
         title: "etcd is frozen: `close` with a held lock",
@@ -91,7 +93,7 @@ impl Scene {
 
     /// The program holds a lock, and renews it if its library lets it.
     async fn with_holder(library: &Installed) -> Result<Scene> {
-        let mut scene = Scene::start(library, &WITH_TIMEOUT).await?;
+        let mut scene = Scene::start(library, &FOR_RENEWALS).await?;
         scene.program.execute("lock").await?;
         scene.program.execute("renew").await?;
         sleep(HOLD_TIME).await;
@@ -116,9 +118,17 @@ impl Scene {
         Scene::next_change(&mut self.changes, EventType::Delete).await?.context("the key has not expired")
     }
 
-    /// How and when the holder learns that its lock is in doubt. `describe` gets the time of that, and tells it.
+    /// How and when the holder learns that its lock is in doubt. `describe` gets both, unless it learns nothing before
+    /// its release.
     async fn report(&mut self, describe: impl FnOnce(&str, Duration) -> Outcome) -> Result<Outcome> {
-        let Some(event) = self.program.wait_for(MAX_WAIT, |_| true).await? else { return Ok("not reported".into()) };
+        let Some(event) = self.program.wait_for(MAX_WAIT, |_| true).await? else {
+            self.proxy.end_fault();
+            return Ok(match self.program.request("unlock").await? {
+                Answer::Failed(_) => "an error only at the release",
+                _ => "not reported",
+            }
+            .into());
+        };
         let how = match event.name() {
             "lost" => "reported",
             "not_acquired" => "`is_acquired()` is false",
@@ -224,7 +234,7 @@ async fn watch(library: &Installed, outage: Outage) -> Result<Outcome> {
 }
 
 async fn registration_expires(library: &Installed) -> Result<Outcome> {
-    let mut scene = Scene::start(library, &WITH_TIMEOUT).await?;
+    let mut scene = Scene::start(library, &FOR_RENEWALS).await?;
     match scene.program.request("register").await? {
         Answer::Done => {}
         Answer::Unsupported => return Ok(NO_SUCH_CALL.into()),
