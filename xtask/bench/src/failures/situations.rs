@@ -93,7 +93,7 @@ impl Scene {
 
     /// The program holds a lock, and renews it if its library lets it.
     async fn with_holder(library: &Installed) -> Result<Scene> {
-        let mut scene = Scene::start(library, &FOR_RENEWALS).await?;
+        let mut scene = Box::pin(Scene::start(library, &FOR_RENEWALS)).await?;
         scene.program.execute("lock").await?;
         scene.program.execute("renew").await?;
         sleep(HOLD_TIME).await;
