@@ -17,3 +17,11 @@ fn help_and_a_wrong_option_are_answered_without_a_build() {
     let wrong = bench_without_cargo(&["--go", "--rows", "nothing"]);
     assert!(String::from_utf8_lossy(&wrong.stderr).contains("invalid value 'nothing'"), "{wrong:?}");
 }
+
+#[test]
+fn options_for_speed_and_for_failures_are_refused_together() {
+    for args in [&["--failures", "--markdown"][..], &["--failures", "--tables", "get"], &["--go", "--runs", "2"]] {
+        let refused = bench_without_cargo(args);
+        assert!(String::from_utf8_lossy(&refused.stderr).contains("cannot be used with"), "{refused:?}");
+    }
+}
