@@ -146,22 +146,27 @@ impl Kv {
     /// # Errors
     /// InvalidArgument for an invalid key, range or lease; nothing is sent then. Also InvalidArgument if the server
     /// refuses the transaction because it has too many operations or writes a key twice ([`Txn`] lists the limits);
-    /// nothing is applied then. Lost if a [guard](Txn::guarded_by) does not hold and the transaction has no other
-    /// conditions and no alternative operations. Other conditions that do not hold are not an error:
+    /// nothing is applied then. Lost if a guard does not hold, in the cases that [`Txn::guarded_by`] lists; nothing
+    /// is written then. Other conditions that do not hold are not an error:
     /// [`TxnResult::succeeded`] is false. PermissionDenied if the user lacks a permission for any of its keys, in
     /// either branch; etcd does not say for which, so the error has a [key](Error::key) only if there is just one.
     /// A put under a lease also needs the permission for all other keys of that lease.
-    pub async fn commit(&self, txn: Txn) -> Result<TxnResult> {
+    pub async fn commit(&self, mut txn: Txn) -> Result<TxnResult> {
+        let wrapping = txn.wrap_in_guards();
         let kind = if txn.has_writes() { CallKind::Write } else { CallKind::Read };
         let lost_guard_error = txn.lost_guard_error("kv.commit");
         let mut keys = Vec::new();
         txn.collect_keys(&mut keys, MAX_KEYS_IN_ERROR + 1);
         let result = self.kv_client.clone().with_op("kv.commit").commit(txn, kind).await;
-        let result = result.map_err(|error| match error.kind() {
+        let mut result = result.map_err(|error| match error.kind() {
             ErrorKind::PermissionDenied if keys.len() > 1 => denied_for_one_of(&keys),
             _ => keys.iter().fold(error, |error, (key, end)| with_denied_range(error, key, end)),
         })?;
-        lost_guard_error.filter(|_| !result.succeeded).map_or(Ok(result), Err)
+        if let Some(lost) = lost_guard_error.filter(|_| !result.succeeded) {
+            return Err(lost);
+        }
+        wrapping.restore_shape(&mut result);
+        Ok(result)
     }
 }
 

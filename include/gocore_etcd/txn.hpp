@@ -68,6 +68,10 @@ public:
     /// condition fails once etcd has released it: after unlock(), or shortly after the destructor, which releases it in
     /// the background. If `lock` is empty (has no handle), the commit is refused. A transaction may have several such
     /// conditions, called guards; all must hold.
+    ///
+    /// After a loss, the operations of then() never run. If there are other conditions and otherwise() writes, nothing
+    /// runs, and the commit fails with GOCORE_ETCD_STATUS_LOST. If guards are the only conditions, otherwise() is your
+    /// answer to a loss, and runs. The section "Guards" of gocore_etcd.h has all cases.
     Txn &guarded_by(const Lock &lock)
     {
         guard_ = lock.get();

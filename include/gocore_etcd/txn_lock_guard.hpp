@@ -1,4 +1,4 @@
-// The condition with which a transaction writes only while a lock or leadership is held.
+// Guards: the condition of a transaction that a lock or leadership is still held.
 #ifndef GOCORE_ETCD_TXN_LOCK_GUARD_HPP
 #define GOCORE_ETCD_TXN_LOCK_GUARD_HPP
 

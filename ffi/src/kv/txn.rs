@@ -55,7 +55,8 @@ pub const GOCORE_ETCD_OP_PUT: i32 = 1;
 pub const GOCORE_ETCD_OP_GET: i32 = 2;
 /// Delete `key`, or the range that `key` and `range` select.
 pub const GOCORE_ETCD_OP_DELETE: i32 = 3;
-/// Run the nested transaction `txn`. If its conditions do not hold, the outer transaction still continues.
+/// Run the nested transaction `txn`. If its conditions do not hold, the outer transaction still continues. That
+/// applies to its guards too, so put guards on the outer one.
 pub const GOCORE_ETCD_OP_TXN: i32 = 4;
 /// As GOCORE_ETCD_OP_PUT, with the same fields. The result has one entry, the key as it was before, or none if it did
 /// not exist. The user needs the permission to read the key too. Since 0.4.
@@ -136,9 +137,9 @@ pub struct gocore_etcd_txn {
     pub else_ops: *const gocore_etcd_op,
     /// How many there are.
     pub else_ops_len: usize,
-    /// An additional condition: the owner of this lock still holds it. NULL: none.
+    /// The condition that the owner of this lock still holds it, as the section "Guards" describes. NULL: none.
     pub guard: *const gocore_etcd_lock,
-    /// An additional condition: this leadership is still held. NULL: none.
+    /// As `guard`, for a leadership. NULL: none.
     pub leadership: *const gocore_etcd_leadership,
 }
 
@@ -153,9 +154,9 @@ unsafe impl VersionedStruct for gocore_etcd_txn {
 /// `timeout_ms`: 0 is the client's request timeout.
 ///
 /// Ownership: the caller frees `*result` and `*err`; `txn` is only read during the call. Threads: any; blocks. Errors:
-/// INVALID_ARGUMENT; LOST if a lock or leadership among the conditions is no longer held, and `txn` has neither other
-/// conditions nor `else_ops`; UNAVAILABLE, DEADLINE_EXCEEDED if etcd is unavailable: gocore_etcd_error_maybe_applied
-/// says whether the transaction may have been applied; RESOURCE_EXHAUSTED; PERMISSION_DENIED; CLOSED. Since 0.1.
+/// INVALID_ARGUMENT; LOST if a guard of `txn` does not hold, in the cases that the section "Guards" lists; UNAVAILABLE,
+/// DEADLINE_EXCEEDED if etcd is unavailable: gocore_etcd_error_maybe_applied says whether the transaction may have been
+/// applied; RESOURCE_EXHAUSTED; PERMISSION_DENIED; CLOSED. Since 0.1.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_kv_txn(
     client: *mut gocore_etcd_client,

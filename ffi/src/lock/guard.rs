@@ -1,6 +1,16 @@
 //! Guards
 //!
-//! A transaction with a guard as its condition writes only while the lock or leadership is held.
+//! A guard is the condition that a lock or leadership is still held. After a loss, the `then_ops` of a transaction with
+//! a guard never run. What happens instead depends on the rest of the transaction:
+//!
+//! - With other conditions and `else_ops` that write, nothing runs, and the call fails with LOST. Each guard of such a
+//!   transaction lowers the limit of 128 operations by one.
+//! - With other conditions and no write in `else_ops`, these run, as if another condition did not hold.
+//! - Without other conditions, `else_ops` are your answer to a loss, and run. If there are none, the call fails with
+//!   LOST.
+//!
+//! The guards of a nested transaction protect only that one, and never cause LOST. If nothing of it runs, it has not
+//! succeeded and has no results.
 
 use std::ffi::{CString, c_char};
 use std::ptr;

@@ -15,6 +15,7 @@ from gocore_etcd import (
     InvalidArgumentError,
     KeyValue,
     Listing,
+    LostError,
     NotFoundError,
     Op,
     PutResult,
@@ -162,6 +163,20 @@ def test_a_transaction_runs_one_branch_and_returns_a_result_for_each_operation(c
     )
     inner, deleted = nested.results
     assert (inner.succeeded, inner.results[0][0].key, deleted) == (False, key.encode(), 1)
+
+
+@each_api
+def test_a_former_owner_cannot_write_through_the_else_branch(client):
+    key = client.key("report")
+
+    def store(text):
+        return client.kv.txn([Compare.absent(key)], [Op.put(key, text)], [Op.put(key, text)], guard=lock)
+
+    with client.lock("report") as lock:
+        assert [(each.succeeded, each.results) for each in map(store, "ab")] == [(True, [None]), (False, [None])]
+    with pytest.raises(LostError):
+        store("late")
+    assert client.kv.get(key).value == b"b"
 
 
 def test_a_transaction_evaluates_every_comparison(client):

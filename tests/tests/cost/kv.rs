@@ -63,6 +63,9 @@ async fn each_call_is_one_request_and_only_what_writes_is_a_proposal() {
     let refused = Txn::new().when(Compare::absent("/k")).then(Op::put("/k", "v")).otherwise(read());
     costs(&server, "refused txn with a put", "Txn", 1, txn(refused)).await;
     costs(&server, "nested txn that writes", "Txn", 1, txn(Txn::new().then(nested_txn(Op::put("/k", "v"))))).await;
+    let lock = client.lock("guard", Duration::from_secs(60)).await.expect("lock");
+    let guarded = Txn::new().guarded_by(&lock).when(Compare::absent("/k")).otherwise(Op::put("/k", "v"));
+    costs(&server, "txn whose guard protects both branches", "Txn", 1, txn(guarded)).await;
 }
 
 #[tokio::test]

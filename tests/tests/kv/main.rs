@@ -5,6 +5,7 @@ mod batching;
 mod cluster;
 mod faults;
 mod fixtures;
+mod guards;
 mod invalid_arguments;
 mod keys;
 mod leases;

@@ -110,7 +110,8 @@ pub enum Op {
     Get(Range),
     /// Delete a key or a range, as [`Kv::delete`](crate::Kv::delete) does.
     Delete(Range),
-    /// A nested transaction. If its conditions do not hold, the outer transaction still continues.
+    /// A nested transaction. If its conditions do not hold, the outer transaction still continues. That applies to its
+    /// [guards](Txn::guarded_by) too, so put guards on the outer one.
     Txn(Txn),
     /// As [`Op::Put`], with the result [`OpResult::PutWithPrev`]. The user needs the permission to read the key too.
     PutWithPrev {
@@ -211,11 +212,12 @@ impl Op {
 #[derive(Clone, Debug, Default)]
 #[must_use = "a transaction does nothing until Kv::commit carries it out"]
 pub struct Txn {
+    /// The conditions that a lock or leadership is still held: see [`Guard`].
+    guards: Vec<Compare>,
+    /// All other conditions.
     compares: Vec<Compare>,
     then: Vec<Op>,
     otherwise: Vec<Op>,
-    /// How many of `compares` are a [`Guard`]: the condition that a lock or leadership is still held.
-    guards: usize,
 }
 
 impl Txn {
@@ -247,8 +249,12 @@ impl Txn {
         self.then.iter().chain(&self.otherwise).any(Op::has_writes)
     }
 
+    fn conditions(&self) -> impl Iterator<Item = &Compare> {
+        self.guards.iter().chain(&self.compares)
+    }
+
     pub(crate) fn check(&self, op: &'static str) -> Result<()> {
-        for compare in &self.compares {
+        for compare in self.conditions() {
             check_key(op, &compare.key)?;
             check_end(op, &compare.key, &compare.end)?;
         }
@@ -261,7 +267,7 @@ impl Txn {
             Some(Op::Put { key, .. } | Op::PutWithPrev { key, .. }) => key,
             Some(Op::Get(range) | Op::Delete(range) | Op::DeleteWithPrev(range)) => &range.key,
             Some(Op::Txn(txn)) => txn.first_key(),
-            None => self.compares.first().map_or(&[], |compare| &compare.key),
+            None => self.conditions().next().map_or(&[], |compare| &compare.key),
         }
     }
 
@@ -280,12 +286,12 @@ impl Txn {
                 Op::Txn(txn) => txn.collect_keys(keys, max),
             }
         }
-        self.compares.iter().for_each(|compare| add(keys, &compare.key, &compare.end));
+        self.conditions().for_each(|compare| add(keys, &compare.key, &compare.end));
     }
 
     pub(crate) fn into_request(self) -> TxnRequest {
         TxnRequest {
-            compare: self.compares.into_iter().map(Compare::into_request).collect(),
+            compare: self.guards.into_iter().chain(self.compares).map(Compare::into_request).collect(),
             success: self.then.into_iter().map(Op::into_request).collect(),
             failure: self.otherwise.into_iter().map(Op::into_request).collect(),
         }
@@ -299,7 +305,7 @@ pub struct TxnResult {
     pub succeeded: bool,
     /// The revision of the transaction.
     pub revision: i64,
-    /// One result for each operation, in order.
+    /// One result for each operation that was run, in order.
     pub results: Vec<OpResult>,
 }
 

@@ -230,6 +230,9 @@ static void test_guard(etcd::Client &client)
     txn.otherwise(etcd::Op::get("/txn/guarded"));
     const auto answer = kv.commit(txn);
     CHECK(!answer.succeeded && answer.results[0].entries[0].value == "mine");
+    // With another condition, the guard protects an else branch that writes.
+    txn.when(etcd::Compare::absent("/txn/guarded")).otherwise(etcd::Op::put("/txn/guarded", "late"));
+    CHECK(thrown_by([&] { kv.commit(txn); }) == GOCORE_ETCD_STATUS_LOST && kv.get("/txn/guarded")->value == "mine");
 }
 
 static void every_guard_must_hold(const etcd::Client &client)

@@ -84,6 +84,8 @@ static void guarded_transaction(gocore_etcd_client *client)
     gocore_etcd_txn_result *result;
     char *key = gocore_etcd_lock_guard_key(lock);
     const gocore_etcd_compare without_token = {.target = GOCORE_ETCD_TARGET_GUARD, .key = key, .key_len = strlen(key)};
+    const gocore_etcd_compare is_absent = {.key = "/c/guarded", .key_len = 10};
+    const gocore_etcd_op overwrite = {.kind = GOCORE_ETCD_OP_PUT, .key = "/c/guarded", .key_len = 10};
 
     txn.compares = &without_token;
     txn.compares_len = 1;
@@ -97,6 +99,14 @@ static void guarded_transaction(gocore_etcd_client *client)
     EXPECT(OK, gocore_etcd_lock_unlock(lock, 0, &err));
     EXPECT(LOST, gocore_etcd_kv_txn(client, &txn, 0, &result, &err));
     CHECK(result == NULL);
+
+    /* With another condition, the guard protects an else branch that writes. */
+    txn.compares = &is_absent;
+    txn.compares_len = 1;
+    txn.else_ops = &overwrite;
+    txn.else_ops_len = 1;
+    EXPECT(LOST, gocore_etcd_kv_txn(client, &txn, 0, &result, &err));
+    CHECK(count_keys(client, "/c/guarded") == 0);
     gocore_etcd_lock_free(lock);
 }
 

@@ -1,6 +1,8 @@
-//! The condition with which a transaction writes only while a lock or leadership is held.
+//! Guards: the condition that a lock or leadership is still held, and which branches of a transaction it protects.
 
-use super::{Cmp, Compare, Txn};
+use std::mem::take;
+
+use super::{Cmp, Compare, Op, OpResult, Txn, TxnResult};
 use crate::base::error::{Error, ErrorKind};
 
 /// The fencing condition of a lock or leadership. It holds in etcd for as long as the owner holds the lock or
@@ -9,23 +11,79 @@ use crate::base::error::{Error, ErrorKind};
 pub struct Guard(pub(crate) Compare);
 
 impl Txn {
-    /// Adds the condition that the owner of `guard` still holds its lock or leadership. If guards are the only
-    /// conditions and there are no [`otherwise`](Txn::otherwise) operations, a guard that does not hold is reported as
-    /// an error: [`crate::ErrorKind::Lost`].
+    /// Adds the condition that the owner of `guard` still holds its lock or leadership. After a loss, the
+    /// [`then`](Txn::then) operations never run. What happens instead depends on the rest of the transaction:
+    ///
+    /// | other conditions | [`otherwise`](Txn::otherwise) | after a loss |
+    /// |---|---|---|
+    /// | none | is empty | nothing runs, and committing fails with [`Lost`](crate::ErrorKind::Lost) |
+    /// | none | reads or writes | `otherwise` runs: it is your answer to a loss |
+    /// | some | writes | nothing runs, and committing fails with `Lost` |
+    /// | some | is empty, or only reads | `otherwise` runs, as if another condition did not hold |
+    ///
+    /// In the third case, the transaction is sent nested in one that has only the guards. So each guard lowers
+    /// [the limit](Txn) of 128 operations by one.
+    ///
+    /// The guards of a [nested](Op::Txn) transaction protect only that one, and never cause `Lost`. If nothing of it
+    /// runs, it has not succeeded and has no results.
     pub fn guarded_by(mut self, guard: impl Into<Guard>) -> Self {
-        self.compares.push(guard.into().0);
-        self.guards += 1;
+        self.guards.push(guard.into().0);
         self
+    }
+
+    /// Makes guards protect both branches where a loss would otherwise select writes that are meant for another
+    /// condition: such a transaction becomes `if guards then [if conditions then … else …]`.
+    pub(crate) fn wrap_in_guards(&mut self) -> Wrapping {
+        let wrap_nested = |ops: &mut [Op]| {
+            let nested = ops.iter_mut().filter_map(|op| if let Op::Txn(txn) = op { Some(txn) } else { None });
+            nested.map(Txn::wrap_in_guards).collect()
+        };
+        let wrapping = Wrapping {
+            is_wrapped: !self.guards.is_empty()
+                && !self.compares.is_empty()
+                && self.otherwise.iter().any(Op::has_writes),
+            then: wrap_nested(&mut self.then),
+            otherwise: wrap_nested(&mut self.otherwise),
+        };
+        if wrapping.is_wrapped {
+            let guards = take(&mut self.guards);
+            *self = Txn { guards, then: vec![Op::Txn(take(self))], ..Txn::new() };
+        }
+        wrapping
     }
 
     /// The error for the case that a condition does not hold, if that can only mean that a guard's owner has lost its
     /// lock or leadership.
     pub(crate) fn lost_guard_error(&self, op: &'static str) -> Option<Error> {
-        let has_only_guards = self.guards > 0 && self.guards == self.compares.len() && self.otherwise.is_empty();
+        let has_only_guards = !self.guards.is_empty() && self.compares.is_empty() && self.otherwise.is_empty();
         has_only_guards.then(|| {
             let error = Error::new(ErrorKind::Lost, op).with_key(self.first_key());
             error.with_detail("the lock or leadership of the guard is no longer held; nothing was written")
         })
+    }
+}
+
+/// What [`Txn::wrap_in_guards`] did to a transaction, and to each nested one of its two branches.
+pub(crate) struct Wrapping {
+    is_wrapped: bool,
+    then: Vec<Wrapping>,
+    otherwise: Vec<Wrapping>,
+}
+
+impl Wrapping {
+    /// Gives the result the shape of the transaction that the program built.
+    pub(crate) fn restore_shape(&self, result: &mut TxnResult) {
+        // The revision stays: only the outermost response has one.
+        if self.is_wrapped
+            && let Some(OpResult::Txn(inner)) = result.results.pop()
+        {
+            result.succeeded = inner.succeeded;
+            result.results = inner.results;
+        }
+        let branch = if result.succeeded { &self.then } else { &self.otherwise };
+        let nested =
+            result.results.iter_mut().filter_map(|op| if let OpResult::Txn(txn) = op { Some(txn) } else { None });
+        branch.iter().zip(nested).for_each(|(wrapping, result)| wrapping.restore_shape(result));
     }
 }
 
