@@ -35,6 +35,7 @@ struct Listing {
     /// The number of keys in the range, regardless of the limit.
     uint64_t count = 0;
     bool more = false;
+    /// The revision at which the keys were read. All pages have that of the first.
     int64_t revision = 0;
 
     Listing() = default;

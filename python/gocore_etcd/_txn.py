@@ -38,7 +38,7 @@ class Listing:
     more: bool
     """Whether there are more keys than the limit allowed."""
     revision: int
-    """The revision of the store at which the range was read."""
+    """The revision at which the keys were read. All pages have that of the first."""
 
 
 @dataclass(frozen=True, slots=True)

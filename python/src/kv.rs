@@ -232,20 +232,25 @@ pub(crate) fn kv_get(
     })
 }
 
-/// Starts reading a range; the result is (keys and values, count, more, revision).
+/// Starts reading a range; the result is (keys and values, count, more, revision). With `store_revision`, that is the
+/// store's current revision even if the range names an older one.
 #[pyfunction]
 pub(crate) fn kv_list(
     py: Python<'_>,
     client: &Client,
     timeout_ns: Option<i64>,
     wanted: RangeArgument,
+    store_revision: bool,
 ) -> PyResult<Operation> {
     let op = "kv.list";
     let first = wanted.first.to_vec();
     let call = Call::read(op, timeout_ns).with_key(&first);
     catch_errors(py, op, || {
         let range = wanted.into_range(op)?;
-        prepare(client, call, |kv| async move { kv.list(range).await }, listing_tuple)
+        let list = move |kv: Kv| async move {
+            if store_revision { kv.list_with_store_revision(range).await } else { kv.list(range).await }
+        };
+        prepare(client, call, list, listing_tuple)
     })
 }
 

@@ -155,7 +155,8 @@ pub extern "C" fn gocore_etcd_kv_listing_more(listing: *const gocore_etcd_kv_lis
     read_handle_or(listing, false, |listing| listing.more)
 }
 
-/// The revision of the store at the time of the read.
+/// The revision at which the keys were read: the one that the range names, or else the store's current one. All pages
+/// have that of the first. A watch that starts after it misses no change.
 ///
 /// Ownership: borrows `listing`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.1.
 #[unsafe(no_mangle)]

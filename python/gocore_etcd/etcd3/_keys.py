@@ -5,7 +5,8 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import TYPE_CHECKING, Any, Literal, TypeAlias, TypedDict, Unpack, overload
 
-from gocore_etcd import Cmp, Compare, Key, KeyValue, Op, Order, Range, TxnResult
+from gocore_etcd import DEFAULT, Cmp, Compare, Key, KeyValue, Op, Order, Range, TxnResult
+from gocore_etcd._internal.shared.call import run_sync
 
 from ._connection import Connected
 from .etcdrpc import DeleteRangeResponse, PutResponse, RangeResponse, ResponseHeader, ResponseOp, TxnResponse
@@ -88,7 +89,8 @@ class Keys(Connected):
         with self._connection.use() as client:
             if end not in {b"", b"\0"} and end <= first:  # etcd finds no keys there, and gocore_etcd refuses to ask
                 return RangeResponse(ResponseHeader(client.kv.list(Range.key(first, count_only=True)).revision))
-            found = client.kv.list(Range.between(first, end, **fields))
+            keys = Range.between(first, end, **fields)
+            found = run_sync(client.kv._list(keys, DEFAULT, store_revision=True))  # noqa: SLF001
         return RangeResponse(ResponseHeader(found.revision), found.kvs, found.more, found.count)
 
     def get_response(self, key: Key, serializable: bool = False, **options: Any) -> RangeResponse:

@@ -42,6 +42,7 @@ def test_reads_take_limits_and_revisions(old):
 
     assert keys(limit=2, sort_target="mod", sort_order="descend") == b"/a/c"
     assert (keys(revision=b), keys(limit=0, revision=None)) == (b"/a/b", b"/a/b/c")
+    assert old.get_prefix_response("/", revision=b).header.revision == again, "a header has etcd's newest revision"
     assert (keys(min_mod_revision=again), keys(max_mod_revision=b)) == (b"/a", b"/b")
     assert (keys(min_create_revision=b), keys(max_create_revision=a)) == (b"/b/c", b"/a")
     counted, page = old.get_prefix_response("/", count_only=True), old.get_prefix_response("/", limit=1)

@@ -34,6 +34,7 @@ async fn the_pages_of_a_range_have_every_key_once_as_of_the_first_page() {
             assert_eq!(found, prefix_keys, "limit {limit}, descending: {descending}");
             let expected = if limit == 0 { 1 } else { prefix_keys.len().div_ceil(limit as usize) };
             assert_eq!(read.len(), expected, "limit {limit}");
+            assert!(read.iter().all(|page| page.revision == read[0].revision), "{read:?}");
         }
     }
 }

@@ -77,8 +77,9 @@ async fn an_old_revision_is_read_as_it_was_until_it_is_compacted() {
     assert_eq!(list_at(first).await.expect("list").kvs[0].value, b"one");
     assert_eq!(list_at(second).await.expect("list").kvs[0].value, b"two");
     assert_eq!(list_at(0).await.expect("now").kvs, vec![]);
-    let now = list_at(first).await.expect("list").revision;
-    assert!(now > second, "the revision of the store, not of what was read");
+    assert_eq!(list_at(first).await.expect("list").revision, first, "the revision of its keys");
+    let now = list_at(0).await.expect("list").revision;
+    assert_eq!(now, second + 1);
 
     server.client().await.kv_client().compact(second, None).await.expect("compact");
     assert_eq!(list_at(second).await.expect("the compacted revision itself stays").kvs[0].value, b"two");

@@ -34,7 +34,8 @@ pub struct Listing {
     pub count: u64,
     /// Whether there are more keys than the limit allowed.
     pub more: bool,
-    /// The revision of the store at the time of the read.
+    /// The revision at which the keys were read: the one that the range names, or else the store's current one. All
+    /// [pages](crate::Range::next_page) have that of the first. A watch that starts after it misses no change.
     pub revision: i64,
 }
 

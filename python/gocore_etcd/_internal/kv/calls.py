@@ -59,11 +59,11 @@ class KvBase(ClientPart):
         # Batchable: an event loop may collect such reads and start them together, which is faster.
         return Call(op, start, unchanged_result, batchable=at_revision == 0 and not serializable)
 
-    def _list(self, range: Range, timeout: Timeout) -> Call[Listing]:  # noqa: A002
+    def _list(self, range: Range, timeout: Timeout, *, store_revision: bool = False) -> Call[Listing]:  # noqa: A002
         if not isinstance(range, Range):
             raise TypeError(f"range must be a Range, not {type(range).__name__}: use Range.prefix(...)")
         native, nanos = self._native, request_timeout_ns("kv.list", timeout)
-        return Call("kv.list", lambda: _native.kv_list(native, nanos, range), convert_listing)
+        return Call("kv.list", lambda: _native.kv_list(native, nanos, range, store_revision), convert_listing)
 
     def _put(self, key: Key, value: Value, lease: LeaseBase | int, timeout: Timeout) -> Call[int]:
         op, native = "kv.put", self._native
