@@ -16,7 +16,9 @@ runs:
         RUST: ${{ inputs.rust }}
     - uses: actions/setup-go@v6
       with:
-        go-version-file: tools/etcd/go.mod
+        # The newest patch. `go-version-file` would install exactly the oldest Go that etcd accepts, but nfpm needs more.
+        go-version: "1.26"
+        check-latest: true
         cache: false
     - if: runner.os == 'Linux'
       run: sudo apt-get update

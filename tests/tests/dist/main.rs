@@ -10,6 +10,7 @@ mod licences;
 mod other_platforms; // The C library with musl, and on Arm.
 mod program;
 mod python_and_rust;
+mod workflows;
 
 use std::env;
 use std::fs;
