@@ -2,6 +2,7 @@
 
 use std::fs;
 
+use gocore_etcd_release::cargo::cargo;
 use gocore_etcd_release::dist;
 use gocore_etcd_release::python::Python;
 use gocore_etcd_tests::skip::skips_long_test_outside_ci;
@@ -100,6 +101,20 @@ fn the_sdist_has_the_profiles_of_the_workspace() {
     let manifest = fs::read_to_string(root().join("Cargo.toml")).expect("it is committed");
     let profiles = &manifest[manifest.find("[profile.").expect("a profile")..];
     assert!(profiles.contains("[profile.dist]") && packed.contains(profiles), "{packed}");
+}
+
+/// Packagers build with `--locked`.
+#[test]
+fn the_lock_file_of_the_sdist_fits_its_workspace() {
+    if skips_long_test_outside_ci("the lock file of the sdist") {
+        return;
+    }
+    needs!(Python);
+    let name = format!("gocore_etcd-{}", dist::VERSION);
+    let folder = tempfile::tempdir().expect("a directory");
+    let sdist = packages_dir().join(format!("{name}.tar.gz"));
+    run_checked(std::process::Command::new("tar").arg("xf").arg(sdist).current_dir(folder.path()));
+    run_checked(cargo(&["tree", "--locked", "--package", "gocore-etcd-python"]).current_dir(folder.path().join(name)));
 }
 
 #[test]
