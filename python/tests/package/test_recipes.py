@@ -4,6 +4,7 @@ import contextlib
 import http.client
 import os
 import signal
+import socket
 import subprocess
 import sys
 import threading
@@ -45,9 +46,9 @@ def port():
         yield port.getsockname()[1]
 
 
-def get(port, path):
+def get(port, path, host="127.0.0.1"):
     """Return the status of a page, or None if the connection fails."""
-    with contextlib.closing(http.client.HTTPConnection("127.0.0.1", port, timeout=60)) as connection:
+    with contextlib.closing(http.client.HTTPConnection(host, port, timeout=60)) as connection:
         try:
             connection.request("GET", path)
             return connection.getresponse().status
@@ -302,3 +303,15 @@ def test_the_deployment_for_kubernetes_fits_the_health_endpoint(start, etcd, etc
     terminate(program)
     assert program.returncode == 0
     assert etcd_client.discover("billing", timeout=60) == []
+
+
+def test_the_health_endpoint_works_in_a_pod_with_ipv6(start, etcd, etcd_client, port, until):
+    try:
+        socket.create_server(("::1", 0), family=socket.AF_INET6).close()
+    except OSError:
+        pytest.skip("the loopback interface has no IPv6")
+    source = doc_code_block("recipes.md", "A health endpoint").replace('("", 8081)', f'("::1", {port})')
+    program = start("billing.py", source, "billing.py", ETCDCTL_ENDPOINTS=etcd.endpoint, POD_NAME="a", POD_IP="fd00::5")
+    until(lambda: program.poll() is not None or get(port, "/health", host="::1") == 200)
+    assert [each.address for each in etcd_client.discover("billing")] == ["[fd00::5]:8080"]
+    assert get(port, "/started", host="::1") == 200
