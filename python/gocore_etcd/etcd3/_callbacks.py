@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING, Any
 
 from gocore_etcd import ClosedError
 from gocore_etcd._internal.shared import dispatch
+from gocore_etcd._internal.shared.failure_text import substitute_traceback
 from gocore_etcd._internal.shared.threads import OneShotEvent, RLock
 
 from ._stream import Item, Stream, WatchResponse
@@ -57,7 +58,10 @@ class _Watch(dispatch.Waiter):
             if not self.stream.is_cancelled:
                 self._callback(item)
         except BaseException:  # noqa: BLE001 - SystemExit too, because the other watches need this thread
-            _log.exception("the callback of a watch raised")
+            if (substitute := substitute_traceback()) is None:
+                _log.exception("the callback of a watch raised")
+            else:
+                _log.error("the callback of a watch raised\n%s", substitute)
 
 
 class Callbacks:
