@@ -208,3 +208,76 @@ def test_an_interpreter_other_than_the_main_one_can_end_with_a_loop(script):
     pytest.importorskip("_testcapi")
     code, out, err = script.run(f"import _testcapi\nprint(_testcapi.run_in_subinterp({COUNTING!r}))")
     assert (code, out) == (0, "1 1\n0\n"), err
+
+
+def test_a_forked_child_sees_that_the_inherited_loop_is_closed(script):
+    forking = """
+(loop,) = Counting.loops
+if os.fork() == 0:
+    print(loop.is_closed(), flush=True)
+    os._exit(0)
+print(os.wait()[1], loop.is_closed())
+"""
+    assert script.run(COUNTING + forking, "-W", "ignore::DeprecationWarning") == (0, "1 1\nTrue\n0 False\n", "")
+
+
+def test_a_program_with_gevent_exits_after_its_source_has_used_a_worker(script, require_package):
+    require_package("gevent")
+    code = """
+from gevent import monkey; monkey.patch_all()
+import asyncio, time
+from gocore_etcd import config
+class Resolving(config.CustomSource):
+    async def load(self):
+        await asyncio.get_running_loop().getaddrinfo("localhost", 1)
+        return {"a": await asyncio.to_thread(int, "1")}
+manager = config.Manager("app", {"a": 0}, source=Resolving())
+print(manager.read())
+time.sleep(0.2)  # A worker that stays is idle by now.
+"""
+    assert script.run(code, within=60) == (0, "{'a': 1}\n", "")
+
+
+def test_with_gevent_a_job_in_a_worker_is_finished_after_its_source_was_dropped(script, require_package):
+    require_package("gevent")
+    code = """
+from gevent import monkey; monkey.patch_all()
+import asyncio, gc, time
+from gocore_etcd import config
+states = []
+def job():
+    while "cancelled" not in states:
+        time.sleep(0.01)
+    time.sleep(0.2)  # A loop that does not wait has ended by now.
+    states.append("finished")
+async def await_job():
+    try:
+        await asyncio.to_thread(job)
+    finally:
+        states.append("cancelled")
+class Working(config.CustomSource):
+    async def load(self):
+        states.append(asyncio.create_task(await_job()))
+        return {"a": 1}
+config.Manager("app", {"a": 0}, source=Working()).read()
+while "finished" not in states:
+    gc.collect()
+    time.sleep(0.01)
+"""
+    assert script.run(code, within=60) == (0, "", "")
+
+
+@pytest.mark.parametrize("start", ["exec('echo', '1'", "shell('echo 1'"])
+def test_a_source_starts_a_process_under_the_policy_of_uvloop(script, require_package, start):
+    require_package("uvloop")
+    code = f"""
+import asyncio, uvloop
+from gocore_etcd import config
+asyncio.set_event_loop_policy(uvloop.EventLoopPolicy())
+class Command(config.CustomSource):
+    async def load(self):
+        process = await asyncio.create_subprocess_{start}, stdout=asyncio.subprocess.PIPE)
+        return {{"a": int((await process.communicate())[0])}}
+print(config.Manager("app", {{"a": 0}}, source=Command()).read())
+"""
+    assert script.run(code, "-W", "ignore::DeprecationWarning") == (0, "{'a': 1}\n", "")

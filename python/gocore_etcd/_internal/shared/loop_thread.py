@@ -91,7 +91,9 @@ class LoopThread:
     def _run_loop(self, started: _Outcome[asyncio.AbstractEventLoop]) -> None:
         import asyncio  # noqa: PLC0415 - blocking programs do not need it
 
-        runner = asyncio.Runner(loop_factory=_new_loop)
+        from gocore_etcd._internal.shared.own_loop import OwnLoop  # noqa: PLC0415
+
+        runner = asyncio.Runner(loop_factory=OwnLoop)
         try:
             # On this thread, because gevent binds a socket to the thread that has made it.
             loop = runner.get_loop()
@@ -108,19 +110,6 @@ class LoopThread:
         with suppress(RuntimeError):
             runner.close()
         _running.discard(self)
-
-
-def _new_loop() -> asyncio.AbstractEventLoop:
-    """Return a loop that uses ``poll``.
-
-    A forked child shares an ``epoll`` with its parent. By dropping an inherited connection, it would keep the parent
-    from hearing of that connection again.
-    """
-    import asyncio  # noqa: PLC0415 - blocking programs do not need it
-    import selectors  # noqa: PLC0415
-
-    # eventlet removes `PollSelector`.
-    return asyncio.SelectorEventLoop(getattr(selectors, "PollSelector", selectors.SelectSelector)())
 
 
 _running: Final[set[LoopThread]] = set()
