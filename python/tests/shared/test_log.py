@@ -4,6 +4,8 @@ import logging
 import re
 import types
 
+import pytest
+
 from gocore_etcd import Client
 from gocore_etcd._internal.shared import log
 from support.helpers import Proxy, enable_auth
@@ -103,3 +105,55 @@ def test_a_handler_of_logging_that_raises_loses_only_that_record(monkeypatch):
     assert [text for name, text in received if name == "gocore_etcd.session"] == ["0", "1", "2"]
     dropped = [text for name, text in received if name == "gocore_etcd"]
     assert dropped == [f"{number} records of the log were dropped: its handlers are too slow" for number in (1, 2)]
+
+
+# A wait for a warning that cannot be passed on lasts until the test's timeout.
+READ_WITH_WARNING = """
+import logging, pathlib
+from gocore_etcd import FileSource, config
+from gocore_etcd._internal.shared import log
+log.WARNING_TIMEOUT = 1000
+def read_with_warning(folder, emit):
+    handler = logging.Handler()
+    handler.emit = emit
+    logging.getLogger().addHandler(handler)
+    pathlib.Path(folder, "shop.yaml").write_text("port: 1\\nport: 2\\n")
+    config.Manager("shop", {"port": 1}, path=folder).read()
+"""
+
+
+@pytest.mark.parametrize("source", ["FileSource", "Subclass"])
+def test_a_handler_that_reads_settings_does_not_wait_for_itself(script, tmp_path, source):
+    (tmp_path / "alerts.yaml").write_text("to: ops\n")
+    code = f"""
+class Subclass(FileSource):
+    def load(self):
+        return super().load()
+alerts = config.Manager("alerts", {{"to": ""}}, source={source}({str(tmp_path)!r}, "alerts"))
+read_with_warning({str(tmp_path)!r}, lambda _: print(alerts.read()))
+"""
+    assert script.run(READ_WITH_WARNING + code, within=60) == (0, "{'to': 'ops'}\n", "")
+
+
+def test_other_greenlets_run_while_a_read_waits_for_its_warning(script, tmp_path, require_package):
+    require_package("gevent")
+    code = f"""
+ticks = []
+def tick():
+    while True:
+        ticks.append(is_waiting)
+        gevent.sleep(0.001)
+def wait_for_tick(_):
+    while True not in ticks:
+        gevent.sleep(0.001)
+def wait_for_warnings(reader, wait=log.Reader.wait_for_warnings):
+    global is_waiting
+    is_waiting = True
+    wait(reader)
+is_waiting, log.Reader.wait_for_warnings = False, wait_for_warnings
+gevent.spawn(tick)
+read_with_warning({str(tmp_path)!r}, wait_for_tick)
+print(True in ticks)
+"""
+    patch = "import gevent.monkey; gevent.monkey.patch_all()"
+    assert script.run(patch + READ_WITH_WARNING + code, within=60) == (0, "True\n", "")
