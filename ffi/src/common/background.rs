@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use futures_util::FutureExt;
 use gocore_etcd_core::bridge::{
-    CancelToken, ForkGuarded, PerProcess, Runtime, Timeout, happens_before, new_error, wait_for_threads,
+    CancelToken, ForkGuarded, PerProcess, Runtime, ThreadJoiner, Timeout, happens_before, new_error,
 };
 use gocore_etcd_core::{ErrorKind, Result};
 use tokio::sync::watch;
@@ -89,13 +89,13 @@ impl Background {
 
     /// For a client that was closed: lets its runtime end. If nothing else uses the library, waits until its threads
     /// have ended, so that tools such as valgrind find none at the end of the program.
-    pub(crate) fn end_threads(&self, timeout: Timeout) {
+    pub(crate) fn end_threads(&self, joiner: ThreadJoiner, timeout: Timeout) {
         drop(self.running.write().unwrap_or_else(PoisonError::into_inner).take());
         let timeout = match timeout {
             Timeout::After(timeout) => timeout.min(THREADS_TIMEOUT),
             Timeout::Default | Timeout::Never => THREADS_TIMEOUT,
         };
-        wait_for_threads(timeout, || RUNTIME_GUARDS.get().load(Ordering::Relaxed) == 0 && try_stop_pool());
+        joiner.join_all(timeout, || RUNTIME_GUARDS.get().load(Ordering::Relaxed) == 0 && try_stop_pool());
     }
 
     /// Runs `work` on the runtime and blocks until it ends.

@@ -4,7 +4,7 @@ use std::ops::Deref;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
-use gocore_etcd_core::bridge::{Timeout, prepare_close};
+use gocore_etcd_core::bridge::{ThreadJoiner, Timeout, prepare_close};
 use gocore_etcd_core::{Client, Result};
 
 use crate::common::background::{Background, CallOwner};
@@ -63,6 +63,7 @@ impl ClientShared {
 
     /// Closes, and waits for the remaining callbacks where that is possible.
     pub(crate) fn close(&self, op: &'static str, until: OptionalDeadline) -> Result<()> {
+        let joiner = ThreadJoiner::new();
         let timeout = self.begin_close(until);
         let closing = self.client.clone();
         let closed = self.wait(op, Timeout::Never, async move { closing.close_within(timeout).await });
@@ -74,7 +75,7 @@ impl ClientShared {
             false => Ok(()),
         };
         if !executor::is_inside_callback() {
-            self.end_threads(time_left(until));
+            self.end_threads(joiner, time_left(until));
         }
         closed.and(callbacks_finished)
     }
