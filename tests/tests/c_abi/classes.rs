@@ -43,7 +43,7 @@ fn each_header_compiles_alone_with_and_without_exceptions() {
             let alone = format!("#include <{header}>\n#include <{header}>\nint main() {{}}\n");
             for exceptions in ["-fexceptions", "-fno-exceptions"] {
                 let mut compiler = compiler("g++", standard);
-                compiler.args([exceptions, "-Wshadow", "-fsyntax-only"]);
+                compiler.args([exceptions, "-Wshadow", "-Wzero-as-null-pointer-constant", "-fsyntax-only"]);
                 assert_compiles(compiler, dir.path(), "cpp", &alone);
             }
         }

@@ -90,7 +90,7 @@ fn uses_everything(header: &str) -> String {
         }
     }
     for function in functions(header) {
-        text += &format!("    used += {function} != 0;\n");
+        text += &format!("    used += {function} != NULL;\n");
     }
     text + "    return used == 0;\n}\n"
 }
@@ -117,7 +117,9 @@ fn it_compiles_alone_and_with_everything_used_under_every_standard() {
             let mut strictest = compiler(program, standard);
             strictest.arg("-Wshadow");
             assert_compiles(strictest, dir.path(), extension, alone);
-            assert_compiles(compiler(program, standard), dir.path(), extension, &uses_everything(&header));
+            let mut without_zero_pointers = compiler(program, standard);
+            without_zero_pointers.args((program == "g++").then_some("-Wzero-as-null-pointer-constant"));
+            assert_compiles(without_zero_pointers, dir.path(), extension, &uses_everything(&header));
         }
     });
 }

@@ -88,18 +88,24 @@ impl Item {
         format!("\n{}\n{code}\n", comment(&self.comment))
     }
 
+    fn is_callback_type(&self) -> bool {
+        self.kind == Kind::Type && self.code.contains(&format!("(*{})", self.name))
+    }
+
     /// For a struct whose first field is its size: a macro that initializes every field. This is the only form of
     /// initializer that compiles without warnings in C99 to C23 and in C++11 to C++20.
-    pub(crate) fn init_macro(&self) -> String {
+    pub(crate) fn init_macro(&self, all: &[Item]) -> String {
         if self.kind != Kind::Type || !self.code.contains("size_t struct_size;") {
             return String::new();
         }
         let fields = self.code.lines().map(str::trim);
         let fields = fields.filter(|line| line.ends_with(';') && !line.starts_with(['}', '/']));
+        let is_callback =
+            |field: &str| all.iter().any(|item| item.is_callback_type() && field.split(' ').next() == Some(&item.name));
         let values: Vec<_> = fields
             .map(|field| match field {
                 "size_t struct_size;" => format!("sizeof({})", self.name),
-                field if field.contains('*') => "NULL".to_owned(),
+                field if field.contains('*') || is_callback(field) => "NULL".to_owned(),
                 _ => "0".to_owned(),
             })
             .collect();

@@ -137,7 +137,7 @@ fn generate() -> Result<String> {
         for kind in [Kind::Constant, Kind::Type, Kind::Function] {
             for item in section_items.iter().filter(|item| item.kind == kind) {
                 header.push_str(&item.text());
-                header.push_str(&item.init_macro());
+                header.push_str(&item.init_macro(&items));
             }
         }
     }
