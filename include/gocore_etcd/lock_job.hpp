@@ -44,11 +44,11 @@ public:
     /// fail, the first one counts. After a timeout, the result is written in the background while the lock is held. A
     /// long timeout, or `wait_forever`, outlasts an outage until the lock is lost.
     bool finish(Timeout timeout, Error &error) const noexcept { return end(nullptr, timeout, error); }
-    /// Records that the run has failed, and releases the lock. False on an error.
+    /// Records that the run has failed, and releases the lock. False on an error. No `reason` is refused: it ends at
+    /// its first NUL, and bytes that are not UTF-8 are replaced.
     bool fail(const std::string &reason, Timeout timeout, Error &error) const noexcept
     {
-        const char *text = c_reason(reason, error);
-        return text != nullptr && end(text, timeout, error);
+        return end(reason.c_str(), timeout, error);
     }
     /// As finish, without blocking. `handler(Error)` runs exactly once with the result, possibly before this returns.
     /// False on an error; then the handler never runs.
@@ -60,8 +60,7 @@ public:
     template <typename Handler>
     bool fail_async(const std::string &reason, Timeout timeout, Handler &&handler, Error &error) const noexcept
     {
-        const char *text = c_reason(reason, error);
-        return text != nullptr && end_async(text, timeout, std::forward<Handler>(handler), error);
+        return end_async(reason.c_str(), timeout, std::forward<Handler>(handler), error);
     }
 
     // The same calls with default arguments.
@@ -89,10 +88,6 @@ public:
 #endif
 
 private:
-    static const char *c_reason(const std::string &reason, Error &error) noexcept
-    {
-        return detail::c_string(reason, "invalid argument: reason: must not contain NUL", error);
-    }
     bool end(const char *failure, Timeout timeout, Error &error) const noexcept
     {
         return gocore_etcd_run_finish(handle_.get(), failure, timeout.for_request(), detail::ErrorOut(error)) ==

@@ -347,6 +347,17 @@ async fn a_handler_of_cplusplus_gets_the_result_or_the_error_exactly_once() {
 }
 
 #[tokio::test]
+async fn no_text_of_a_failure_is_refused_and_each_is_printed_on_one_line() {
+    needs!(Cplusplus);
+    let server = Server::plain().await;
+    let output = run(compile("failure_texts.cpp"), vec![server.endpoint()]).await;
+    let text = r"caf� é😀\r\n\t\u{1b}[31m\u{9b}�\u{202e}%s";
+    let cut = r"\n".repeat((8192 - "a handler threw: ".len()).div_ceil(2)) + "…";
+    let lines = [text, text, &cut].map(|what| format!("gocore_etcd: a handler threw: {what}\n"));
+    assert_eq!(String::from_utf8(output.stderr).expect("UTF-8"), lines.concat());
+}
+
+#[tokio::test]
 async fn a_timeout_of_cplusplus_that_has_passed_is_a_single_try_and_never_waits_for_ever() {
     run_cplusplus_program("timeouts.cpp").await;
 }
