@@ -315,7 +315,8 @@ public:
     }
     /// Saves exactly the bytes of a version again, and returns the revision. ConfigVersion::previous undoes the last
     /// change. The errors are those of load_version and save, and CONFLICT if another client saves during the call. See
-    /// gocore_etcd_config_source_rollback for nested configurations, and for repeating the call.
+    /// gocore_etcd_config_source_rollback for nested configurations, for unrecorded changes that etcd has compacted,
+    /// and for repeating the call.
     int64_t rollback(int64_t version, const ConfigSaveOptions &options, Error &error) const noexcept
     {
         int64_t revision = 0;

@@ -24,8 +24,18 @@ impl Suggestions {
         self.command_with("unset", name, Some(path))
     }
 
-    fn command_with(&self, action: &str, name: &str, path: Option<&str>) -> String {
-        let arguments = || [name].into_iter().chain(path);
+    /// The command that saves a version of the configuration `name` again.
+    pub(super) fn rollback(&self, name: &str, version: i64) -> String {
+        self.command_with("rollback", name, Some(&version.to_string()))
+    }
+
+    /// The command that replaces the configuration `name` by `{}`, with a further flag.
+    pub(super) fn import_empty(&self, flag: &str, name: &str) -> String {
+        format!("echo '{{}}' | {} -", self.command(&format!("import {flag}"), name))
+    }
+
+    fn command_with(&self, action: &str, name: &str, argument: Option<&str>) -> String {
+        let arguments = || [name].into_iter().chain(argument);
         let nested = if name.contains('/') { " --allow-nested-name" } else { "" };
         let separator = if arguments().any(|argument| argument.starts_with('-')) { " --" } else { "" };
         let words: Vec<_> = arguments().map(shell_word).collect();

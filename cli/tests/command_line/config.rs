@@ -464,3 +464,18 @@ async fn an_export_refuses_the_link_of_another_user_in_a_shared_folder() {
     }
     assert_eq!(fs::read_to_string(own).unwrap(), "port: 1 # mine");
 }
+
+#[tokio::test]
+async fn an_empty_file_differs_from_a_configuration_that_is_not_stored() {
+    let (shell, file) = (Shell::open().await, tempfile::NamedTempFile::new().unwrap());
+    fs::write(&file, "{}").unwrap();
+    let path = file.path().to_str().unwrap();
+    shell.config(&["set", "outer/nested", "port", "1", "--allow-nested-name"], 0).await;
+    for name in ["app", "outer"] {
+        assert!(shell.config(&["diff", name, path], 1).await.err.contains("would be created"));
+        shell.config(&["import", name, path], 0).await;
+        shell.config(&["diff", name, path], 0).await;
+    }
+    shell.config(&["delete", "app"], 0).await;
+    shell.config(&["diff", "app", "--version", "1"], 1).await;
+}

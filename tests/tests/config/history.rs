@@ -184,6 +184,38 @@ async fn the_last_change_is_undone_also_if_it_was_not_recorded() {
 }
 
 #[tokio::test]
+async fn after_a_compaction_no_more_than_the_last_unrecorded_change_is_undone() {
+    const RECORDED: &str = "{a: 1, b: 1, c: 1}";
+    let (server, client, no_history) = server_with_source().await;
+    let (source, yaml) = (source_with_history(&client), |text| Document::from_yaml(text).expect("YAML"));
+    for (saves, is_undone) in [
+        (&["{a: 1, b: 2, d: 2}"][..], true),
+        (&[RECORDED, "{a: 1, b: 2, c: 1}"], true),
+        (&["{a: 1, b: 2, c: 1}", "{a: 1, b: 2, c: 2}"], false),
+        (&["{a: 1, b: 1, c: 1, d: 2}", "{a: 2, b: 1, c: 1, d: 2}"], false),
+        (&["{a: 1, b: 1}", "{a: 1, b: 2}"], false),
+        (&["{a: 1, b: 2, c: 1}", "{a: 1, b: 2}"], false),
+    ] {
+        source.save(&yaml(RECORDED)).await.expect("save");
+        let version = source.history().await.expect("history").last().expect("a version").version;
+        let mut revision = 0;
+        for save in saves {
+            // As a manager does, this writes only the differences.
+            let loaded = no_history.load().await.expect("load");
+            revision = no_history.save_if(&yaml(save), loaded.revision()).await.expect("save");
+        }
+        server.client().await.kv_client().compact(revision, None).await.expect("compact");
+        assert_eq!(source.load_version(None).await.is_ok(), is_undone, "{saves:?}");
+        if let Err(error) = source.rollback(None).await {
+            let names_version = error.to_string().contains(&format!("to version {version} undoes them all"));
+            assert!(error.kind() == ErrorKind::NotFound && names_version, "{error}");
+        }
+        let expected = if is_undone { RECORDED } else { saves[saves.len() - 1] };
+        assert_eq!(source.load().await.expect("load").to_json(), yaml(expected).to_json(), "{saves:?}");
+    }
+}
+
+#[tokio::test]
 async fn a_save_whose_response_was_lost_has_one_version_and_a_rollback_with_an_old_revision_conflicts() {
     let server = Server::plain().await;
     let (proxy, observer) = (Proxy::start(server.address()), client_of(&server).await);

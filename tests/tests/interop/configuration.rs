@@ -16,6 +16,7 @@ const SCENARIOS: &[Scenario] = &[
     ("a watch", |setup| watch_changes(setup).boxed_local()),
     ("settings from a file and from etcd", |setup| file_with_overlay(setup).boxed_local()),
     ("a rollback", |setup| rollback(setup).boxed_local()),
+    ("an empty configuration", |setup| empty_configuration(setup).boxed_local()),
 ];
 
 /// Values that other YAML readers might take for another type, or write differently.
@@ -172,4 +173,21 @@ async fn rollback(setup: Setup) {
     expect_change(&mut second, "greeting file, port 81", "greeting wrong, port 1").await;
     source.rollback(None).await.expect("rollback");
     expect_change(&mut second, "greeting wrong, port 1", "greeting file, port 81").await;
+}
+
+/// `--rollback-if-refused` undoes a first change by saving `{}`. A program starts from that, and returns to it.
+async fn empty_configuration(setup: Setup) {
+    let dir = tempfile::tempdir().expect("a directory");
+    fs::write(dir.path().join("app.yaml"), "greeting: file\nport: 80\n").expect("written");
+    let config = ClientConfig::new([setup.server.endpoint()]).prefix(&setup.prefix);
+    let source = Client::connect(config).await.expect("connect").config_source("app").expect("source");
+    source.save(&Document::default()).await.expect("save");
+    let mut second = setup.start(setup.second).await;
+    request(&mut second, json!({"do": "configure", "name": "app", "path": dir.path()}), "configured").await;
+    expect_change(&mut second, "greeting hello, port 80", "greeting file, port 80").await;
+    until_idle(&mut second).await;
+    source.save(&Document::from_yaml("port: 81").expect("YAML")).await.expect("save");
+    expect_change(&mut second, "greeting file, port 80", "greeting file, port 81").await;
+    source.save(&Document::default()).await.expect("save");
+    expect_change(&mut second, "greeting file, port 81", "greeting file, port 80").await;
 }

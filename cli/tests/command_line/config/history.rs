@@ -171,3 +171,21 @@ async fn malformed_values_and_nested_configurations_are_not_changed_silently() {
         "{forget:?}"
     );
 }
+
+#[tokio::test]
+async fn a_rollback_refuses_several_compacted_changes_and_names_the_command_that_undoes_them() {
+    let shell = Shell::with_own_server().await;
+    shell.config(&["set", "app", "a", "1"], 0).await;
+    let first_save = shell.config(&["rollback", "app"], EXIT_NOT_FOUND).await;
+    assert!(!first_save.err.contains("them all"), "{first_save:?}");
+    shell.config(&["set", "app", "a", "2", "--no-history"], 0).await;
+    let last = shell.config(&["set", "app", "b", "2", "--no-history", "--json"], 0).await.json();
+    shell.server.client().await.compact(last["revision"].as_i64().unwrap(), None).await.unwrap();
+    for flags in [&[][..], &["--dry-run"]] {
+        let refused = shell.config(&[&["rollback", "app"], flags].concat(), EXIT_NOT_FOUND).await;
+        assert!(refused.err.ends_with("to undo them all: gocore-etcd config rollback app 1\n"), "{refused:?}");
+        assert_eq!(shell.config(&["get", "app"], 0).await.out, "a: 2\nb: 2\n");
+    }
+    shell.config(&["rollback", "app", "1"], 0).await;
+    assert_eq!(shell.config(&["get", "app"], 0).await.out, "a: 1\n");
+}

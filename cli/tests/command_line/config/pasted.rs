@@ -46,6 +46,18 @@ async fn the_commands_that_undo_and_forget_work_for_any_name() {
 }
 
 #[tokio::test]
+async fn the_command_that_undoes_a_first_change_stores_what_running_programs_apply() {
+    let shell = Shell::open().await;
+    for name in NAMES {
+        let mut waiting = shell.start(&["config", "set", "--min-instances", "1", "--", name, "pool", "2"]);
+        waiting.line().await;
+        Job::signal(waiting.pid(), libc::SIGTERM);
+        paste(&shell, between(&waiting.stderr_line_with("stays saved").await, "to undo it: ", "\n")).await;
+        assert_eq!(shell.config(&["get", "--json", "--", name], 0).await.out, "{}\n");
+    }
+}
+
+#[tokio::test]
 async fn the_command_that_resets_a_job_works_for_any_name() {
     let shell = Shell::open().await;
     for name in NAMES {

@@ -98,6 +98,21 @@ async fn each_write_waits_and_a_refused_one_is_undone() {
 }
 
 #[tokio::test]
+async fn the_rollback_of_a_first_change_reaches_the_instances_that_applied_it() {
+    for flags in [&[][..], &["--no-history"]] {
+        let shell = Shell::open().await;
+        let managers = [instance(&shell.client, &["app"], 10).await, instance(&shell.client, &["app"], 100).await];
+        shell.until_reports("app", 2).await;
+        let set = ["set", "app", "limit", "50", "--rollback-if-refused", "--json"];
+        let undone = shell.config(&[&set[..], flags].concat(), 1).await;
+        assert_eq!(states(&undone.json()["instances"]), ["applied", "refused"]);
+        assert_eq!(states(&undone.json()["rollback"]["instances"]), ["applied", "applied"]);
+        assert_eq!(managers.each_ref().map(|manager| manager.get().limit), [1, 1]);
+        assert_eq!(shell.config(&["get", "app", "--json"], 0).await.out, "{}\n");
+    }
+}
+
+#[tokio::test]
 async fn a_refused_change_is_undone_although_nobody_reads_the_output() {
     let shell = shell_with_limit_5().await;
     let _instance = instance(&shell.client, &["app"], 10).await;

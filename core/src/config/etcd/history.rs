@@ -96,8 +96,8 @@ impl EtcdSource {
     /// revision is 0. Sends two requests for a version.
     ///
     /// # Errors
-    /// NotFound for a version that is unknown, was pruned, or is a deletion. Malformed if its entry or copy is damaged,
-    /// or if it has a value that is not valid YAML.
+    /// NotFound for a version that is unknown, was pruned, or is a deletion; and for `None`, if the state before the
+    /// last change is gone. Malformed if its entry or copy is damaged, or if it has a value that is not valid YAML.
     ///
     /// # Cancel safety
     /// Safe: it only reads.
@@ -111,8 +111,11 @@ impl EtcdSource {
     /// other: watchers see one change, and a source with a [history](EtcdSource::with_history) records a new version.
     ///
     /// With `None`, it undoes the last change. If that was not recorded, the state before it is taken from etcd's own
-    /// revisions, or from the newest version once those are compacted. Sends four requests for a version. The very
-    /// first save has no earlier version to return to.
+    /// revisions. Sends four requests for a version. The very first save has no earlier version to return to.
+    ///
+    /// Once etcd has compacted unrecorded changes, they can only be undone together, by a rollback to the newest
+    /// version. `None` does that unless the stored values show that there are several. Changes that a later one has
+    /// overwritten cannot be seen, such as several changes of one value.
     ///
     /// A key that other clients have added and deleted again is only found in the last 32 revisions of the cluster;
     /// after that, the change before it is undone. A configuration includes those nested in it, so a rollback of
@@ -122,7 +125,8 @@ impl EtcdSource {
     /// no warning, and a rollback to them fails with ResourceExhausted; [`EtcdSource::load_version`] still reads them.
     ///
     /// # Errors
-    /// NotFound for a version that is unknown, was pruned, or is a deletion. Malformed if its entry or copy is damaged.
+    /// NotFound for a version that is unknown, was pruned, or is a deletion; and for `None`, if the state before the
+    /// last change is gone. Malformed if its entry or copy is damaged.
     /// PermissionDenied if it needs the history, and the user may not read that.
     /// Conflict if somebody else saves during the call. Nothing was written then. If the response was lost,
     /// [`Error::maybe_applied`] is true. Repeat the call only with a `version`: without one, it may undo the first.

@@ -2,9 +2,10 @@
 
 use super::copy;
 use crate::base::error::{ErrorKind, Result};
-use crate::config::etcd::EtcdSource;
-use crate::config::etcd::leaves::StoredState;
+use crate::config::document::Document;
+use crate::config::etcd::leaves::{Leaves, StoredState};
 use crate::config::etcd::saved::{RecordResult, Saved};
+use crate::config::etcd::{EtcdSource, plan};
 use crate::protocol::kv_client::KvClient;
 
 impl EtcdSource {
@@ -40,22 +41,28 @@ impl EtcdSource {
     }
 
     /// Stores again what a save has replaced. Fails with Conflict if another document is stored by now.
+    ///
+    /// In place of nothing, it stores an empty document, because a manager does not apply the deletion of its base.
     pub(in crate::config::etcd) async fn undo(&self, saved: &Saved) -> Result<Saved> {
         const OP: &str = "config.rollback";
         let unknown = || self.error(ErrorKind::PermissionDenied, OP, "a rollback needs the permission to read");
         let before = saved.before.as_ref().ok_or_else(unknown)?;
-        // A save records what it replaces, unless that is the newest version already, or nothing at all.
-        let action = match saved.version() {
-            Some(version @ 2..) => format!("rollback to version {}", version - 1),
-            _ => format!("rollback to revision {}", before.revision),
+        let (leaves, action) = match saved.version() {
+            _ if saved.has_created() => {
+                let empty = plan::leaves(&Document::default().leaves(OP)?, &Leaves::new());
+                (empty, "rollback to an empty configuration".to_owned())
+            }
+            // A save records what it replaces, unless that is the newest version already.
+            Some(version @ 2..) => ((*before.leaves).clone(), format!("rollback to version {}", version - 1)),
+            _ => ((*before.leaves).clone(), format!("rollback to revision {}", before.revision)),
         };
         let kv = self.kv(OP);
-        let mut undone = self.replace_if_unchanged(&kv, &saved.after, (*before.leaves).clone(), &action).await?;
+        let mut undone = self.replace_if_unchanged(&kv, &saved.after, leaves.clone(), &action).await?;
         if undone.is_none() {
             // A later save may have been undone.
             let stored = crate::config::etcd::read(&kv, &self.prefix, 0).await?;
             if copy::encode(&stored.leaves) == copy::encode(&saved.after.leaves) {
-                undone = self.replace_if_unchanged(&kv, &stored, (*before.leaves).clone(), &action).await?;
+                undone = self.replace_if_unchanged(&kv, &stored, leaves, &action).await?;
             }
         }
         undone.ok_or_else(|| self.error(ErrorKind::Conflict, OP, "somebody else has saved since"))

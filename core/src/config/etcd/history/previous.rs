@@ -3,7 +3,7 @@
 
 use super::{RollbackTarget, copy};
 use crate::base::error::{ErrorKind, Result};
-use crate::config::etcd::leaves::StoredState;
+use crate::config::etcd::leaves::{Leaves, StoredState};
 use crate::config::etcd::{EtcdSource, read};
 use crate::protocol::kv_client::{KvClient, Range};
 
@@ -43,7 +43,18 @@ impl EtcdSource {
             return Ok(target);
         }
         match log.entries.last().filter(|newest| !newest.has_digest(&digest)) {
-            Some(newest) => self.read_version(kv, &log, newest.version).await,
+            Some(newest) => {
+                let target = self.read_version(kv, &log, newest.version).await?;
+                if shows_several_changes(&current.leaves, &target.leaves, newest.revision) {
+                    let why = format!(
+                        "several changes are not recorded, and etcd has compacted the state before the last one; a \
+                         rollback to version {} undoes them all",
+                        newest.version
+                    );
+                    return Err(self.error(ErrorKind::NotFound, kv.op(), why));
+                }
+                Ok(target)
+            }
             None if is_denied => {
                 let needs = self.recorder.needs_permission("read");
                 let why = format!("no earlier document was found in the revisions that etcd still has, and {needs}");
@@ -121,6 +132,16 @@ impl EtcdSource {
         }
         Ok(Some(low))
     }
+}
+
+/// Whether `current` shows that it differed from `recorded`, the version of the revision `since`, before its last put.
+///
+/// A save that changes no value puts one again, so such a put shows a change only if a key is missing too.
+fn shows_several_changes(current: &Leaves, recorded: &Leaves, since: i64) -> bool {
+    let last_put = current.values().map(|leaf| leaf.mod_revision).max().unwrap_or(0);
+    let lacks_key = recorded.keys().any(|key| !key.is_empty() && !current.contains_key(key));
+    let mut earlier_puts = current.iter().filter(|(_, leaf)| since < leaf.mod_revision && leaf.mod_revision < last_put);
+    earlier_puts.any(|(key, leaf)| lacks_key || recorded.get(key).is_none_or(|old| old.text != leaf.text))
 }
 
 /// The result of a search in etcd's revisions. Reaching a compacted one counts as finding nothing.
