@@ -1,14 +1,17 @@
 //! Prepares the reason of a failed check for the log. Errors of database drivers and HTTP clients often quote a URL or
 //! a connection string.
 
+use crate::base::escape::escape;
 use crate::base::secrets::may_precede_secret;
 
 const MAX_CHARS: usize = 400;
 
 const HIDDEN: &str = "***";
 
-/// The reason without credentials, in one line of limited length.
+/// The reason without colours and credentials, in one line of limited length.
 pub(super) fn for_log(reason: &str) -> String {
+    // Colours go first, because they can separate a name such as `password` from its value.
+    let reason = without_colours(reason);
     let mut words: Vec<String> = reason.split_whitespace().take(MAX_CHARS).map(without_url_secrets).collect();
     // `--password x` in a command line.
     for at in 1..words.len() {
@@ -16,11 +19,34 @@ pub(super) fn for_log(reason: &str) -> String {
             HIDDEN.clone_into(&mut words[at]);
         }
     }
-    let line = without_secret_values(&words.join(" ")).replace(char::is_control, "?");
+    let line = escape(without_secret_values(&words.join(" ")));
     match line.char_indices().nth(MAX_CHARS) {
         Some((end, _)) => format!("{}…", &line[..end]),
         None => line,
     }
+}
+
+/// Removes the sequences with which programs format text for a terminal.
+fn without_colours(text: &str) -> String {
+    let mut plain = String::with_capacity(text.len());
+    let mut rest = text;
+    while let Some(first) = rest.chars().next() {
+        rest = after_sequence(rest).unwrap_or_else(|| {
+            plain.push(first);
+            &rest[first.len_utf8()..]
+        });
+    }
+    plain
+}
+
+/// What follows the control sequence (ECMA-48) that `text` starts with, such as `ESC [ 1;31 m`. None if there is none.
+fn after_sequence(text: &str) -> Option<&str> {
+    // `tput sgr0` also selects the default character set, in one of these ways.
+    if let Some(rest) = text.strip_prefix("\x1b(B").or(text.strip_prefix('\x0f')) {
+        return Some(rest);
+    }
+    let parameters = text.strip_prefix("\x1b[").or(text.strip_prefix('\u{9b}'))?;
+    parameters.trim_start_matches(|c| matches!(c, '0'..='?')).strip_prefix(|c| matches!(c, '@'..='~'))
 }
 
 /// Hides the user information and the query, if the word contains a URL.

@@ -48,11 +48,24 @@ fn a_reason_has_no_credentials() {
         ("Authorization: Bearer s3cret was refused", "Authorization: Bearer *** was refused"),
         ("ping --db-password s3cret --user app", "ping --db-password *** --user app"),
         ("token=\"s3cret", "token=***"),
-        ("\u{1b}[31m", "?[31m"),
     ] {
         assert_eq!(reason::for_log(reason), logged);
     }
     assert_eq!(reason::for_log(&"é".repeat(1_000)).chars().count(), 401);
+}
+
+#[test]
+fn colours_are_removed_before_secrets_are_hidden_and_other_control_characters_are_escaped() {
+    for (reason, logged) in [
+        ("\x1b[1;31mdown\x1b[0m\n\u{9b}38:5:1mé\x1b[m", "down é"),
+        ("\x1b[3mpassword\x1b[0m\x1b[2m=\x1b[0ms3cret user", "password=*** user"),
+        ("\x1b[01;31m\x1b[Ktoken\x1b[m\x1b[K: s3cret", "token: ***"),
+        ("\x1b[1m--password\x1b(B\x1b[m s3cret \x1b[1mpwd\x1b[m\x0f=s3cret", "--password *** pwd=***"),
+        ("postgres\x1b[2m:\x1b[0m//app:s3cret@db", "postgres://***@db"),
+        ("\x07 \u{202e} \x1bpassword=s3cret \x1b[1", r"\u{7} \u{202e} \u{1b}password=*** \u{1b}[1"),
+    ] {
+        assert_eq!(reason::for_log(reason), logged);
+    }
 }
 
 #[tokio::test(start_paused = true)]
