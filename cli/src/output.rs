@@ -8,6 +8,9 @@ use serde::Serialize;
 
 use crate::failure::{self, CliResult, Failure};
 
+/// comfy-table wraps a cell after 65,535 columns. No character is wider than it has bytes.
+const MAX_CELL_BYTES: usize = 65_000;
+
 /// The chosen form of the output.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Output {
@@ -31,7 +34,7 @@ impl Output {
             column.set_padding((0, 2));
         }
         for entry in entries {
-            table.add_row(row(entry).map(|cell| if cell.is_empty() { "-".to_owned() } else { escape(cell) }));
+            table.add_row(row(entry).map(format_cell));
         }
         print(&format!("{}\n", table.trim_fmt()))
     }
@@ -39,6 +42,18 @@ impl Output {
     /// Prints one event as a JSON value, or as a line of text.
     pub(crate) fn print_event<T: Serialize>(self, event: &T, line: impl FnOnce(&T) -> String) -> CliResult<()> {
         if self.json { print_json(event) } else { print(&format!("{}\n", escape(line(event)))) }
+    }
+}
+
+/// The text of a cell, which fits on one line of a table.
+fn format_cell(text: String) -> String {
+    if text.is_empty() {
+        return "-".to_owned();
+    }
+    let text = escape(text);
+    match text.char_indices().find(|(start, _)| *start >= MAX_CELL_BYTES) {
+        Some((end, _)) => format!("{}…", &text[..end]),
+        None => text,
     }
 }
 

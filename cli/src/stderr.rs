@@ -7,6 +7,8 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::thread;
 use std::time::Duration;
 
+use gocore_etcd_core::config::engine::escape;
+
 /// How many messages wait while standard error is blocked. Later ones are dropped.
 const MAX_QUEUED: usize = 1000;
 /// How long the exit waits for the queued messages.
@@ -30,6 +32,31 @@ impl Write for Stderr {
             None => drop(io::stderr().write_all(message)),
         }
         Ok(message.len())
+    }
+
+    fn flush(&mut self) -> io::Result<()> {
+        Ok(())
+    }
+}
+
+/// The writer of every log. Each write is one event, and becomes one line: the line breaks and terminal escapes that a
+/// server or a name has brought in are escaped.
+pub(crate) struct LogWriter {
+    prefix: &'static str,
+}
+
+impl LogWriter {
+    /// Prints the events as they are formatted.
+    pub(crate) const PLAIN: Self = Self { prefix: "" };
+    /// Prints the events as messages of this program.
+    pub(crate) const MESSAGES: Self = Self { prefix: "gocore-etcd: " };
+}
+
+impl Write for LogWriter {
+    fn write(&mut self, event: &[u8]) -> io::Result<usize> {
+        let line = format!("{}{}\n", self.prefix, escape(String::from_utf8_lossy(event).trim()));
+        Stderr.write_all(line.as_bytes())?;
+        Ok(event.len())
     }
 
     fn flush(&mut self) -> io::Result<()> {

@@ -14,6 +14,7 @@ mod register;
 mod shell;
 mod signals;
 mod test_server;
+mod text;
 mod unattended;
 mod unavailable;
 mod usage;
