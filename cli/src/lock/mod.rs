@@ -1,6 +1,7 @@
 //! The commands for locks and jobs, and the code that the election commands share with them. [`crate::supervisor`] runs
 //! their child processes.
 
+mod campaign;
 pub(crate) mod contenders;
 pub(crate) mod jobs;
 pub(crate) mod list;

@@ -7,6 +7,7 @@ mod check;
 mod completion;
 mod config;
 mod jobs;
+mod lead;
 mod locks;
 mod reading;
 mod recipes;

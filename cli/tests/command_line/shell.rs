@@ -74,6 +74,15 @@ impl Shell {
         Self { server, variables, client }
     }
 
+    /// A shell that logs in to `server` as its user, with the default prefix. Its own client is for another server.
+    pub(crate) async fn of_user(server: &Server) -> Self {
+        let auth = server.auth().expect("authentication is on");
+        let shell = Self::open().await.with_env("ETCDCTL_ENDPOINTS", server.endpoint());
+        shell
+            .with_env("GOCORE_ETCD_PREFIX", "/go-core")
+            .with_env("ETCDCTL_USER", format!("{}:{}", auth.user, auth.password))
+    }
+
     /// A new client with this shell's prefix.
     pub(crate) async fn client_at(&self, endpoint: String) -> Client {
         Client::connect(ClientConfig::new([endpoint]).prefix(self.client.key([]))).await.expect("connect")
