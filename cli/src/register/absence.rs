@@ -18,14 +18,17 @@ const INTERVAL: Duration = Duration::from_secs(1);
 #[derive(Clone, Copy, PartialEq, PartialOrd)]
 enum Reported {
     Nothing,
+    Takeover,
     Outage,
     Refusal,
 }
 
-/// What only an operator can correct is reported at once, and anything else after `ttl`.
-pub(super) async fn report(registration: &Registration, ttl: Duration) -> Infallible {
+/// What only an operator can correct is reported at once, and anything else after `ttl`. `follows_takeover`:
+/// whether the instance was reported to have lost its id, so that its return is reported too.
+pub(super) async fn report(registration: &Registration, ttl: Duration, follows_takeover: bool) -> Infallible {
     let (id, ttl) = (registration.info().id, if ttl.is_zero() { DEFAULT_REGISTRATION_TTL } else { ttl });
-    let (mut reported, mut last_fine) = (Reported::Nothing, Instant::now());
+    let mut reported = if follows_takeover { Reported::Takeover } else { Reported::Nothing };
+    let mut last_fine = Instant::now();
     loop {
         tokio::time::sleep(INTERVAL).await;
         match (why_missing(registration), registration.state()) {

@@ -14,6 +14,7 @@ mod recipes;
 mod register;
 mod shell;
 mod signals;
+mod takeover;
 mod test_server;
 mod text;
 mod unattended;
