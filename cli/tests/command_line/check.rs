@@ -2,11 +2,12 @@
 
 use std::time::Duration;
 
+use gocore_etcd_core::etcd_client::Permission;
 use gocore_etcd_core::known_server_problem;
-use gocore_etcd_tests::{Auth, Server, ServerOptions, needs_etcd};
+use gocore_etcd_tests::{Auth, Pki, Server, ServerOptions, needs_etcd};
 use serde_json::{Value, json};
 
-use crate::shell::{Job, Shell};
+use crate::shell::{CommandOutput, Job, Shell};
 
 fn parse_json(text: &str) -> Value {
     serde_json::from_str(text).unwrap_or_else(|error| panic!("{error}: {text:?}"))
@@ -72,6 +73,50 @@ async fn missing_permissions_are_named_and_a_wrong_password_exits_with_77() {
     let wrong = shell.with_env("ETCDCTL_PASSWORD", "a-secret").run(&["check", "--json"]).await;
     assert!(parse_json(&wrong.out)["error"].is_string() && !wrong.out.contains("a-secret"), "{wrong:?}");
     assert!(wrong.code == 77 && !wrong.err.contains("a-secret"), "{wrong:?}");
+}
+
+#[tokio::test]
+async fn a_role_for_one_service_is_told_from_no_role_and_the_history_and_the_reports_are_tried() {
+    let server = Server::with_restricted_user().await;
+    let shell = Shell::of_user(&server).await;
+    for permission in [
+        Permission::read_write("/go-core/services/api/").with_prefix(),
+        Permission::read("/go-core/config/").with_prefix(),
+        Permission::read_write("/go-core/elections/").with_range_end("/go-core/locks0"),
+        Permission::read_write("/go-core/.gocore-status"),
+        Permission::read_write("/go-core-2/").with_prefix(),
+    ] {
+        server.grant_permission(permission).await;
+    }
+    let report = shell.run(&["check", "--json"]).await.json();
+    let denied = [
+        "may not read everything",
+        "may not write /go-core/config",
+        "does not have readwrite on all of /go-core/services",
+        "may not write /go-core/.gocore-history",
+        "may not write /go-core/.gocore-status",
+    ];
+    let granted = [
+        "read on the prefix /go-core/config/",
+        "readwrite on the key /go-core/.gocore-status",
+        "readwrite on the keys from /go-core/elections/ to before /go-core/locks0",
+        "readwrite on the prefix /go-core/.gocore/",
+        "readwrite on the prefix /go-core/services/api/",
+    ];
+    assert_eq!([&report["denied"], &report["granted"]], [&json!(denied), &json!(granted)]);
+    assert!(shell.run(&["check"]).await.out.ends_with("\nGranted: readwrite on the prefix /go-core/services/api/\n"));
+}
+
+#[tokio::test]
+async fn the_grants_of_the_user_that_a_certificate_names_are_listed() {
+    let (pki, auth) = (Pki::new(), Auth::simple(Duration::from_secs(300)).prefix("/go-core/services/api/"));
+    let server =
+        Server::start(ServerOptions::new().mutual_tls(&pki).auth(Auth { user: "client".into(), ..auth })).await;
+    let mut check = Shell::open().await.command(&["check", "--json", "--prefix", "/go-core"]);
+    check.env("ETCDCTL_ENDPOINTS", server.endpoint()).env("ETCDCTL_CACERT", &pki.ca.cert_file);
+    check.env("ETCDCTL_CERT", &pki.client.cert_file).env("ETCDCTL_KEY", &pki.client.key_file);
+    let report = CommandOutput::of(&mut check).await.json();
+    assert_eq!(report["granted"], json!(["readwrite on the prefix /go-core/services/api/"]), "{report}");
 }
 
 #[tokio::test]
