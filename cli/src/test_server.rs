@@ -32,7 +32,8 @@ const TIMING: Timing = Timing { heartbeat: Duration::from_millis(50), election: 
 #[derive(Args)]
 #[command(
     after_help = "The command gets the address in $ETCDCTL_ENDPOINTS; without a command, it is printed. The server is \
-                        $ETCD_BIN, or the etcd on the PATH. Its data is removed at the end.\n\n\
+                        $ETCD_BIN, or the etcd on the PATH. Its data is removed at the end. The command gets \
+                        neither etcdctl's other variables nor $GOCORE_ETCD_PASSWORD_FILE.\n\n\
                         Example: gocore-etcd test-server -- pytest tests"
 )]
 pub(crate) struct Arguments {
@@ -159,8 +160,8 @@ async fn with_command(
     command: Vec<OsString>,
     address: &str,
 ) -> CliResult<ExitCode> {
-    // Remove the inherited etcdctl variables: their users, certificates and other settings are for another etcd.
-    let removed = env_var_names("ETCDCTL_").map(|name| (name, None));
+    // The inherited users, passwords, certificates and other settings of a connection are for another etcd.
+    let removed = env_var_names("ETCDCTL_").chain(["GOCORE_ETCD_PASSWORD_FILE".to_owned()]).map(|name| (name, None));
     let variables = removed.chain([("ETCDCTL_ENDPOINTS".to_owned(), Some(address.to_owned()))]).collect();
     let program = Program { command, variables, log: None };
     let result = tokio::select! {

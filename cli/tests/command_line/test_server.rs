@@ -25,6 +25,7 @@ async fn until_removed(folder: &tempfile::TempDir) {
 async fn a_command_has_a_server_of_its_own() {
     let folder = tempfile::tempdir().unwrap();
     let shell = shell_with_etcd(&folder).await.with_env("ETCDCTL_USER", "somebody:else").with_env("ETCD_NAME", "other");
+    let shell = shell.with_env("GOCORE_ETCD_PASSWORD_FILE", "/of/another/etcd");
     let program = env!("CARGO_BIN_EXE_gocore-etcd");
     let script = format!("'{program}' config set app port 1 >&2 && '{program}' config get app port; exit 4");
     let finished = shell.run(&["test-server", "--", "sh", "-c", &script]).await;
