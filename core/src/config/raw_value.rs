@@ -14,7 +14,7 @@ use super::change::Change;
 use super::json;
 use super::letter_case::{Matching, normalize_name, resolve_key};
 use super::list_items::guess_origins;
-use super::path::{Node, PathList, index};
+use super::path::{KeyIndex, Node, PathList, index};
 use super::value::{Map, Value};
 use super::value_kind::ValueKind;
 
@@ -222,12 +222,13 @@ impl RawValue {
         }
     }
 
-    fn stringify_where_default_is_string(&mut self, default: &Value) {
+    fn stringify_where_default_is_string<'a>(&mut self, default: &'a Value, index: &KeyIndex<'a>) {
         match (self, default) {
-            (Self::Map(map), Value::Map(defaults)) => map.stringify_where_default_is_string(defaults),
+            (Self::Map(map), Value::Map(defaults)) => map.stringify_where_default_is_string(defaults, index),
             (Self::List(items), Value::List(defaults)) => {
                 if let Some(default) = default_for_any_item(defaults) {
-                    items.iter_mut().for_each(|item| item.stringify_where_default_is_string(&default));
+                    let index = &KeyIndex::new();
+                    items.iter_mut().for_each(|item| item.stringify_where_default_is_string(&default, index));
                 }
             }
             (Self::Scalar { value, text }, Value::Text(_)) if !value.is_null() => {
@@ -360,20 +361,29 @@ impl RawMap {
 
     /// Makes a string of each value whose default is a string, as it was written. For programs without types of their
     /// own.
-    pub(crate) fn stringify_where_default_is_string(&mut self, defaults: &Map) {
-        for (key, default) in defaults {
-            if let Some(value) = self.key_for_field(key, defaults).and_then(|key| self.entries.get_mut(&key)) {
-                value.stringify_where_default_is_string(default);
+    pub(crate) fn stringify_where_default_is_string<'a>(&mut self, defaults: &'a Map, index: &KeyIndex<'a>) {
+        for (field, key) in self.keys_for_fields(defaults, index) {
+            if let Some(value) = self.entries.get_mut(&key) {
+                value.stringify_where_default_is_string(&defaults[field], index);
             }
         }
     }
 
-    /// The key of this map for a field of `defaults`. In the items of lists, which are not merged, it may differ in
-    /// case, `_` and `-`.
-    pub(crate) fn key_for_field(&self, field: &str, defaults: &Map) -> Option<String> {
-        let (key, _) = resolve_key(field, &self.entries)?;
-        let is_unambiguous = || defaults.keys().filter(|other| Matching::Loose.same(other, field)).count() == 1;
-        (key == field || is_unambiguous()).then(|| key.clone())
+    /// The keys of this map by the fields of `defaults` that they set. In the items of lists, which are not merged, a
+    /// key may differ from its field in case, `_` and `-`.
+    pub(crate) fn keys_for_fields<'a>(&self, defaults: &'a Map, index: &KeyIndex<'a>) -> BTreeMap<&'a String, String> {
+        let exact = self.entries.keys().filter_map(|key| Some((defaults.get_key_value(key)?.0, key.clone())));
+        let mut keys: BTreeMap<_, _> = exact.collect();
+        if keys.len() == defaults.len() {
+            return keys;
+        }
+        for key in self.entries.keys().filter(|key| !defaults.contains_key(*key)) {
+            let mut fields = index.spellings(key, defaults);
+            if let (Some((only, _)), None) = (fields.next(), fields.next()) {
+                keys.entry(only).or_insert_with(|| key.clone());
+            }
+        }
+        keys
     }
 }
 
@@ -393,7 +403,16 @@ impl Node for RawValue {
 /// What the items of a list of defaults have in common, as a default for any item. None if they differ in kind.
 pub(crate) fn default_for_any_item(defaults: &[Value]) -> Option<Value> {
     let (first, rest) = defaults.split_first()?;
-    rest.iter().try_fold(first.clone(), common_default)
+    rest.iter().try_fold(first.clone(), common_default).map(with_one_item_in_lists)
+}
+
+/// Reduces each list to its default for any item, which would otherwise be computed again for each outer item.
+fn with_one_item_in_lists(default: Value) -> Value {
+    match default {
+        Value::List(items) => Value::List(default_for_any_item(&items).into_iter().collect()),
+        Value::Map(map) => Value::Map(map.into_iter().map(|(key, it)| (key, with_one_item_in_lists(it))).collect()),
+        scalar => scalar,
+    }
 }
 
 fn common_default(one: Value, other: &Value) -> Option<Value> {
@@ -405,7 +424,10 @@ fn common_default(one: Value, other: &Value) -> Option<Value> {
             }
             Some(one.into())
         }
-        (Value::List(one), Value::List(other)) => Some([&one[..], other].concat().into()),
+        (Value::List(mut one), Value::List(other)) => {
+            one.extend_from_slice(other);
+            Some(one.into())
+        }
         (one, other) if discriminant(&one) == discriminant(other) => Some(one),
         (one, other) => one.as_f64().and(other.as_f64()).map(Value::Float),
     }

@@ -12,7 +12,7 @@ use crate::base::error::{Error, ErrorKind, Result};
 use crate::base::escape::escape;
 use crate::config::letter_case::Matching;
 use crate::config::patch::Patch;
-use crate::config::path::Path;
+use crate::config::path::{KeyIndex, Path};
 use crate::config::raw_value::RawMap;
 use crate::config::source::Source;
 use crate::config::value::Map;
@@ -69,7 +69,8 @@ fn pair_warnings(source: &dyn Source, pairs: &[Pair]) -> Vec<String> {
 }
 
 fn slip_warnings(source: &dyn Source, document: &RawMap, slips: &[Slip]) -> Vec<String> {
-    let as_written = |slip: &Slip| Path::of(&slip.keys).follow(&document.entries, Matching::Loose).0;
+    let index = &KeyIndex::new();
+    let as_written = |slip: &Slip| Path::of(&slip.keys).follow_with(&document.entries, Matching::Loose, index).0;
     let places = source.places_of(&slips.iter().map(as_written).collect::<Vec<_>>());
     let warnings = slips.iter().zip(places).filter_map(|(Slip { keys, meant }, place)| {
         // A block for anchors is used through its aliases, and an alias may bring more than its map needs.

@@ -5,7 +5,7 @@ use serde::Deserialize;
 use super::merge::with_key_spelling_of;
 use crate::config::de::Node;
 use crate::config::declared_names::Names;
-use crate::config::path::{Path, PathList};
+use crate::config::path::{KeyIndex, Path, PathList};
 use crate::config::raw_value::{RawMap, RawValue, default_for_any_item};
 use crate::config::value::{Map, Value};
 use crate::config::value_kind::ValueKind;
@@ -24,7 +24,7 @@ impl Mismatches {
     /// With `strict`, all are refused. Otherwise only a map in place of a string or a number is.
     pub(super) fn of(document: &RawMap, defaults: &Map, strict: bool) -> Self {
         let mut found = Self::default();
-        found.add_entries("", document, defaults, strict);
+        found.add_entries("", document, defaults, strict, &KeyIndex::new());
         found
     }
 
@@ -33,28 +33,30 @@ impl Mismatches {
         (!self.refused.is_empty()).then(|| self.refused.join("; "))
     }
 
-    fn add_entries(&mut self, path_prefix: &str, map: &RawMap, defaults: &Map, strict: bool) {
-        for (key, default) in defaults {
-            if let Some(value) = map.key_for_field(key, defaults).and_then(|key| map.entries.get(&key)) {
-                self.add(&format!("{path_prefix}{}", Path::of([key])), value, default, strict);
-            }
+    fn add_entries<'a>(&mut self, prefix: &str, map: &RawMap, defaults: &'a Map, strict: bool, index: &KeyIndex<'a>) {
+        for (field, key) in map.keys_for_fields(defaults, index) {
+            self.add(&format!("{prefix}{}", Path::of([field])), &map.entries[&key], &defaults[field], strict, index);
         }
     }
 
-    fn add(&mut self, path: &str, value: &RawValue, default: &Value, strict: bool) {
+    fn add<'a>(&mut self, path: &str, value: &RawValue, default: &'a Value, strict: bool, index: &KeyIndex<'a>) {
         let is_float = matches!(value, RawValue::Scalar { value: Value::Float(_), .. });
         let expected = match (value, default) {
             (_, Value::Null) => return,
             (RawValue::Map(map), Value::Map(defaults)) if !map.is_overridden_by_null => {
-                return self.add_entries(&format!("{path}."), map, defaults, strict);
+                return self.add_entries(&format!("{path}."), map, defaults, strict, index);
             }
             // `tls: null` switches an optional part off.
             (_, Value::Map(_)) if !strict && value.kind() == ValueKind::Null => return,
             (RawValue::List(items), Value::List(defaults)) => {
                 let default = default_for_any_item(defaults).unwrap_or_default();
-                let items = items.iter().enumerate();
-                return items.for_each(|(index, item)| self.add(&format!("{path}[{index}]"), item, &default, strict));
+                let index = &KeyIndex::new();
+                for (at, item) in items.iter().enumerate() {
+                    self.add(&format!("{path}[{at}]"), item, &default, strict, index);
+                }
+                return;
             }
+            (_, Value::Map(_)) => ValueKind::Map,
             _ => RawValue::from(default).kind(),
         };
         let found = value.kind();
@@ -73,21 +75,22 @@ impl Mismatches {
 
 /// Converts values to the kind of their default where a field of that type would accept them, such as `"80"` for `80`.
 /// Keys get the spelling of the defaults.
-pub(super) fn convert_to_default_kinds(map: &mut RawMap, defaults: &Map) {
-    for (key, default) in defaults {
-        if let Some(mut value) = map.key_for_field(key, defaults).and_then(|key| map.entries.remove(&key)) {
-            convert_value(&mut value, default);
-            map.entries.insert(key.clone(), value);
+pub(super) fn convert_to_default_kinds<'a>(map: &mut RawMap, defaults: &'a Map, index: &KeyIndex<'a>) {
+    for (field, key) in map.keys_for_fields(defaults, index) {
+        if let Some(mut value) = map.entries.remove(&key) {
+            convert_value(&mut value, &defaults[field], index);
+            map.entries.insert(field.clone(), value);
         }
     }
 }
 
-fn convert_value(value: &mut RawValue, default: &Value) {
+fn convert_value<'a>(value: &mut RawValue, default: &'a Value, index: &KeyIndex<'a>) {
     match (&mut *value, default) {
-        (RawValue::Map(map), Value::Map(defaults)) => convert_to_default_kinds(map, defaults),
+        (RawValue::Map(map), Value::Map(defaults)) => convert_to_default_kinds(map, defaults, index),
         (RawValue::List(items), Value::List(defaults)) => {
             let default = default_for_any_item(defaults).unwrap_or_default();
-            items.iter_mut().for_each(|item| convert_value(item, &default));
+            let index = &KeyIndex::new();
+            items.iter_mut().for_each(|item| convert_value(item, &default, index));
         }
         (RawValue::Scalar { value: Value::Null, .. }, Value::List(_)) => *value = RawValue::List(Vec::new()),
         _ => {

@@ -9,8 +9,8 @@ use super::merge::{MAX_SPELLINGS, with_key_spelling_of};
 use super::similar_names::MAX_WARNINGS;
 use crate::config::declared_names::Names;
 use crate::config::flatten::MAX_DEPTH;
-use crate::config::letter_case::{Matching, NameRule, normalize_name, resolve_key};
-use crate::config::path::{Node, Path, value_at};
+use crate::config::letter_case::{Matching, NameRule, normalize_name};
+use crate::config::path::{KeyIndex, Node, Path, value_at};
 use crate::config::raw_value::{Entries, RawMap, RawValue};
 use crate::config::value::Map;
 
@@ -19,7 +19,7 @@ pub(super) type Pair = [Vec<String>; 2];
 
 /// `fields` is a document with the names that the program knows.
 pub(super) fn pairs(file: &RawMap, fields: &Map, names: &Names) -> Vec<Pair> {
-    let mut search = Search { fields, names, pairs: Vec::new() };
+    let mut search = Search { fields, index: KeyIndex::new(), names, pairs: Vec::new() };
     search.in_map(entries_below(&[], &file.entries).collect(), &[]);
     search.pairs
 }
@@ -97,6 +97,7 @@ fn entries_below<'a>(keys: &[Cow<'a, str>], entries: &'a Entries) -> impl Iterat
 
 struct Search<'a> {
     fields: &'a Map,
+    index: KeyIndex<'a>,
     names: &'a Names,
     pairs: Vec<Pair>,
 }
@@ -115,8 +116,12 @@ impl Search<'_> {
             // Asking the program's type is slow, and a name without a similar one needs no answer.
             let is_alone = similar.len() == 1;
             let mut by_name = BTreeMap::<Cow<'_, str>, Vec<_>>::new();
+            // Many keys with dots may begin with the same name.
+            let mut fields = BTreeMap::new();
             for entry in similar {
-                match if is_alone { None } else { self.field(above, entry.first_name()) } {
+                let name = entry.first_name();
+                let find = || if is_alone { None } else { self.field(above, name) };
+                match fields.entry(name).or_insert_with(find).clone() {
                     Some(field) => by_name.entry(field.into()).or_default().push(entry.split_at_dot()),
                     None => by_name.entry(entry.name.into()).or_default().push(entry),
                 }
@@ -160,9 +165,11 @@ impl Search<'_> {
         let matching = Some(self.names.matching(above, name)).filter(|_| self.names.is_declared(above, name))?;
         let siblings = match above {
             [] => Some(self.fields),
-            _ => Path::of(above.iter().copied()).find(self.fields, Matching::Loose).and_then(|(_, it)| it.as_map()),
+            _ => Path::of(above.iter().copied())
+                .find_with(self.fields, Matching::Loose, &self.index)
+                .and_then(|(_, it)| it.as_map()),
         };
-        match siblings.and_then(|siblings| resolve_key(name, siblings)) {
+        match siblings.and_then(|siblings| self.index.resolve(name, siblings)) {
             Some((field, _)) => matching.same(name, field).then(|| field.clone()),
             // A type may read a field that it does not serialize.
             None => (matching == Matching::Loose).then(|| normalize_name(name)),

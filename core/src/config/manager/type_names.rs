@@ -1,10 +1,12 @@
 //! Asks a program's type whether a name is one of its fields, or data in a map. No I/O.
 
+use std::collections::BTreeMap;
+
 use serde::de::DeserializeOwned;
 
 use crate::config::de::{self, Asked};
 use crate::config::declared_names::TypeRule;
-use crate::config::letter_case::{Matching, resolve};
+use crate::config::letter_case::{Matching, normalize_name, resolve};
 use crate::config::raw_value::{RawMap, RawValue};
 
 /// One type in the description of a class. It refers to other types by their index; the class itself is the first.
@@ -18,25 +20,37 @@ pub struct Shape {
     pub is_opaque: bool,
 }
 
-impl Shape {
-    fn field(&self, name: &str) -> Option<usize> {
-        resolve(name, self.fields.iter(), |(name, _)| name).map(|(_, shape)| *shape)
+/// The fields of one [`Shape`], with their types, by their name without case, `_` and `-`.
+struct FieldIndex(BTreeMap<String, Vec<(String, usize)>>);
+
+impl FieldIndex {
+    fn of(shape: &Shape) -> Self {
+        let mut fields = BTreeMap::<_, Vec<_>>::new();
+        shape.fields.iter().for_each(|field| fields.entry(normalize_name(&field.0)).or_default().push(field.clone()));
+        Self(fields)
+    }
+
+    fn type_of(&self, name: &str) -> Option<usize> {
+        resolve(name, self.0.get(&normalize_name(name))?.iter(), |(name, _)| name).map(|(_, shape)| *shape)
     }
 }
 
 /// The rule of a class that another language has described.
 pub(super) fn of_shapes(shapes: Vec<Shape>) -> TypeRule {
+    let shapes: Vec<_> = shapes.into_iter().map(|shape| (FieldIndex::of(&shape), shape)).collect();
     Box::new(move |above, name| {
-        let Some(mut shape) = shapes.first() else { return Matching::Words };
+        let Some((mut fields, mut shape)) = shapes.first().map(|(fields, shape)| (fields, shape)) else {
+            return Matching::Words;
+        };
         for key in above {
-            match shape.field(key).or(shape.elements).and_then(|index| shapes.get(index)) {
-                Some(below) => shape = below,
+            match fields.type_of(key).or(shape.elements).and_then(|index| shapes.get(index)) {
+                Some(below) => (fields, shape) = (&below.0, &below.1),
                 None if shape.fields.is_empty() && !shape.is_opaque => return Matching::Case,
                 // It may be the rest of a key with dots, such as `example.com`.
                 None => return Matching::Words,
             }
         }
-        match shape.field(name) {
+        match fields.type_of(name) {
             Some(_) => Matching::Loose,
             None if shape.is_opaque => Matching::Words,
             None => Matching::Case,

@@ -1,18 +1,23 @@
 //! Finds the names of a document that no field takes, and among them those that have slipped by one level. No I/O.
 
+use std::cell::LazyCell;
+use std::collections::{BTreeMap, BTreeSet};
+
 use super::fields::Kind;
 use super::kinds::paths_without_field;
 use super::merge::with_key_spelling_of;
 use super::setup::Settings;
 use super::similar_names::MAX_WARNINGS;
 use crate::config::declared_names::Names;
-use crate::config::letter_case::{Matching, normalize_name, resolve_key};
-use crate::config::path::{Node, Path, value_at};
-use crate::config::raw_value::{RawMap, RawValue};
+use crate::config::letter_case::{Matching, normalize_name};
+use crate::config::path::{KeyIndex, Node, Path, value_at};
+use crate::config::raw_value::{Entries, RawMap, RawValue};
 use crate::config::value::{Map, Value};
 
 /// How many unused names are compared with the fields around them.
 const MAX_COMPARED_NAMES: usize = 1000;
+/// In how many sections without lines each of them is looked for.
+const MAX_EMPTY_SECTIONS: usize = 100;
 
 /// A document in the spelling of a program's fields.
 pub(super) struct UnusedNames<'a> {
@@ -38,10 +43,7 @@ impl<'a> UnusedNames<'a> {
     pub(super) fn all(&self) -> impl Iterator<Item = Vec<String>> {
         let settings = self.settings;
         // A type may read a field that it does not serialize.
-        let is_declared = |keys: &[String]| {
-            let names = || keys.iter().map(|key| normalize_name(key));
-            settings.fields.iter().any(|field| field.path.iter().map(|key| normalize_name(key)).eq(names()))
-        };
+        let declared = LazyCell::new(|| settings.fields.iter().map(|it| normalized(&it.path)).collect::<BTreeSet<_>>());
         // A class also reads a field under its aliases.
         let is_alias = |keys: &[String]| {
             let keys: Vec<_> = keys.iter().map(String::as_str).collect();
@@ -50,15 +52,36 @@ impl<'a> UnusedNames<'a> {
         };
         let paths = paths_without_field(&self.document, self.fields).into_iter();
         let keys = paths.map(|path| Path::parse(&path).follow(&self.document.entries, Matching::Loose).0);
-        keys.filter(move |keys| !is_declared(keys) && !is_alias(keys))
+        keys.filter(move |keys| !declared.contains(&normalized(keys)) && !is_alias(keys))
     }
 
     pub(super) fn slips(&self) -> Vec<Slip> {
-        let slip = |keys: Vec<String>| Some(Slip { meant: self.meant_by(&keys)?, keys });
+        let mut search = SlipSearch {
+            document: &self.document,
+            fields: self.fields,
+            settings: self.settings,
+            in_document: KeyIndex::new(),
+            in_defaults: KeyIndex::new(),
+            sections: BTreeMap::new(),
+        };
+        let slip = |keys: Vec<String>| Some(Slip { meant: search.meant_by(&keys)?, keys });
         self.all().take(MAX_COMPARED_NAMES).filter_map(slip).take(MAX_WARNINGS).collect()
     }
+}
 
-    fn meant_by(&self, keys: &[String]) -> Option<Vec<String>> {
+/// Compares unused names with the fields around them. Its indexes keep each name from scanning whole maps.
+struct SlipSearch<'a> {
+    document: &'a RawMap,
+    fields: &'a Map,
+    settings: &'a Settings,
+    in_document: KeyIndex<'a, RawValue>,
+    in_defaults: KeyIndex<'a>,
+    /// By the keys of their map.
+    sections: BTreeMap<Vec<String>, Sections<'a>>,
+}
+
+impl SlipSearch<'_> {
+    fn meant_by(&mut self, keys: &[String]) -> Option<Vec<String>> {
         let (name, above) = keys.split_last()?;
         let value = value_at(&self.document.entries, keys)?;
         let maps = self.map_around(above).into_iter().chain(self.sections_with(above, name));
@@ -76,29 +99,56 @@ impl<'a> UnusedNames<'a> {
     }
 
     /// The keys of the sections of the map at `keys` that may have a field `name`.
-    fn sections_with(&self, keys: &[String], name: &str) -> Vec<Vec<String>> {
-        let fields =
-            if keys.is_empty() { Some(self.fields) } else { value_at(self.fields, keys).and_then(Node::entries) };
-        let section = |(key, field): (&String, &Value)| {
-            let keys = [keys, std::slice::from_ref(key)].concat();
-            let may_have_name = match field {
-                Value::Map(fields) => resolve_key(name, fields).is_some(),
-                // Only the type knows the fields of an optional section that has lost all its lines.
-                Value::Null => value_at(&self.document.entries, &keys).is_some_and(RawValue::is_omitted),
-                _ => false,
-            };
-            may_have_name.then_some(keys)
-        };
-        fields.into_iter().flatten().filter_map(section).collect()
+    fn sections_with(&mut self, keys: &[String], name: &str) -> Vec<Vec<String>> {
+        let find = || Sections::of(entries_at(self.fields, keys), entries_at(&self.document.entries, keys));
+        let Sections { by_field, empty } = self.sections.entry(keys.to_vec()).or_insert_with(find);
+        // Only a type knows the fields of an optional section that has lost all its lines.
+        let empty = empty.iter().filter(|_| self.settings.is_typed);
+        let sections: BTreeSet<_> = by_field.get(&normalize_name(name)).into_iter().flatten().chain(empty).collect();
+        sections.into_iter().map(|key| [keys, &[(*key).to_owned()]].concat()).collect()
     }
 
     /// Whether the document leaves a field unset, and `value` fits the field's default.
     fn would_take(&self, field: &[String], value: &RawValue) -> bool {
         let path = Path::of(field);
-        let is_set = path.find(&self.document.entries, Matching::Loose).is_some_and(|(_, set)| !set.is_omitted());
-        let default = path.find(self.settings.defaults.nested(), Matching::Loose).filter(|(_, it)| !it.is_null());
-        !is_set && default.is_none_or(|(_, default)| fits(value, default))
+        let set = path.find_with(&self.document.entries, Matching::Loose, &self.in_document);
+        let default = path.find_with(self.settings.defaults.nested(), Matching::Loose, &self.in_defaults);
+        set.is_none_or(|(_, set)| set.is_omitted())
+            && default.is_none_or(|(_, default)| default.is_null() || fits(value, default))
     }
+}
+
+/// The keys of the sections of one map.
+#[derive(Default)]
+struct Sections<'a> {
+    /// By the normalized names of their fields.
+    by_field: BTreeMap<String, Vec<&'a str>>,
+    /// The fields that may be sections, and that the document has without a value.
+    empty: Vec<&'a str>,
+}
+
+impl<'a> Sections<'a> {
+    fn of(fields: Option<&'a Map>, written: Option<&Entries>) -> Self {
+        let mut sections = Self::default();
+        for (key, field) in fields.into_iter().flatten() {
+            for name in field.entries().into_iter().flat_map(Map::keys) {
+                sections.by_field.entry(normalize_name(name)).or_default().push(key);
+            }
+            if field.is_null() && written.and_then(|written| written.get(key)).is_some_and(RawValue::is_omitted) {
+                sections.empty.push(key);
+            }
+        }
+        sections.empty.truncate(MAX_EMPTY_SECTIONS);
+        sections
+    }
+}
+
+fn entries_at<'a, N: Node>(root: &'a BTreeMap<String, N>, keys: &[String]) -> Option<&'a BTreeMap<String, N>> {
+    if keys.is_empty() { Some(root) } else { value_at(root, keys)?.entries() }
+}
+
+fn normalized(keys: &[String]) -> Vec<String> {
+    keys.iter().map(|key| normalize_name(key)).collect()
 }
 
 /// A section fits only a section. A string fits where it would as an environment variable.

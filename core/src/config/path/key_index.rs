@@ -4,7 +4,7 @@ use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
 
-use crate::config::letter_case::normalize_name;
+use crate::config::letter_case::{Matching, normalize_name};
 use crate::config::value::Value;
 
 /// The entries of one map by their key without case, `_` and `-`.
@@ -17,6 +17,20 @@ pub(crate) struct KeyIndex<'a, N = Value>(RefCell<BTreeMap<usize, Option<Spellin
 impl<'a, N> KeyIndex<'a, N> {
     pub(crate) fn new() -> Self {
         Self(RefCell::default())
+    }
+
+    /// As [`resolve_key`](crate::config::letter_case::resolve_key).
+    pub(crate) fn resolve(&self, name: &str, map: &'a BTreeMap<String, N>) -> Option<(&'a String, &'a N)> {
+        map.get_key_value(name).or_else(|| self.spellings(name, map).next())
+    }
+
+    /// The entries whose key differs from `name` at most in case, `_` and `-`, in the order of the map.
+    pub(crate) fn spellings(
+        &self,
+        name: &str,
+        map: &'a BTreeMap<String, N>,
+    ) -> impl Iterator<Item = (&'a String, &'a N)> {
+        self.candidates(map, [name].into_iter()).into_iter().filter(move |(key, _)| Matching::Loose.same(key, name))
     }
 
     /// At least the entries whose key consists of the first of these names, in the order of the map.

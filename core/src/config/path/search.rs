@@ -96,7 +96,8 @@ impl Path {
         self.follow_with(root, matching, &KeyIndex::new())
     }
 
-    fn follow_with<'a, N: Node>(
+    /// As [`Path::follow`], for one of many searches.
+    pub(crate) fn follow_with<'a, N: Node>(
         &self,
         root: &'a BTreeMap<String, N>,
         matching: impl NameRule,

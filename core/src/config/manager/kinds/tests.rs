@@ -7,9 +7,9 @@ const DEFAULTS: &str = "{port: 80, ratio: 0.5, name: a, debug: false, any: null,
 fn mismatches(yaml: &str, strict: bool) -> (Vec<String>, Vec<String>) {
     let defaults = Document::from_yaml(DEFAULTS).unwrap();
     let mut document = (*Document::from_yaml(yaml).unwrap().raw()).clone();
-    document.stringify_where_default_is_string(defaults.nested());
+    document.stringify_where_default_is_string(defaults.nested(), &KeyIndex::new());
     if strict {
-        convert_to_default_kinds(&mut document, defaults.nested());
+        convert_to_default_kinds(&mut document, defaults.nested(), &KeyIndex::new());
     }
     let Mismatches { refused, tolerated } = Mismatches::of(&document, defaults.nested(), strict);
     (refused, tolerated)
