@@ -191,6 +191,22 @@ async fn a_correct_file_gets_no_warning() {
 }
 
 #[tokio::test]
+async fn a_section_has_slipped_only_if_it_shares_a_name_with_the_known_one() {
+    let defaults = json!({"server": {"global": {"scrape_interval": "1m", "tls": {"cert": ""}}, "labels": {}}});
+    for (text, warnings) in [
+        ("global: {image_registry: a}\n", 0),
+        ("global: {}\n", 0),
+        ("global: {image_registry: a, scrapeInterval: 5m}\n", 1),
+        ("global: {tls.cert: a}\n", 1),
+        ("labels: {team: a}\n", 1),
+    ] {
+        let (log, directory) = (capture_warnings(), Directory::with(text));
+        Manager::new("app", defaults.clone()).path(directory.path()).read().await.expect(text);
+        assert_eq!(log.lines(&["WARN", "indentation may be wrong"]).len(), warnings, "{text:?}: {}", log.text());
+    }
+}
+
+#[tokio::test]
 async fn a_watch_names_a_new_line_of_an_overlay_that_changes_nothing() {
     let (log, base, overlay) = (capture_warnings(), Directory::with("{}"), Directory::with("db.port: 1\n"));
     let source = FileSource::new(overlay.path(), "app").expect("a source");

@@ -18,6 +18,8 @@ use crate::config::value::{Map, Value};
 const MAX_COMPARED_NAMES: usize = 1000;
 /// In how many sections without lines each of them is looked for.
 const MAX_EMPTY_SECTIONS: usize = 100;
+/// How many entries of an unused section are looked for in a known one.
+const MAX_COMPARED_ENTRIES: usize = 100;
 
 /// A document in the spelling of a program's fields.
 pub(super) struct UnusedNames<'a> {
@@ -80,7 +82,7 @@ struct SlipSearch<'a> {
     sections: BTreeMap<Vec<String>, Sections<'a>>,
 }
 
-impl SlipSearch<'_> {
+impl<'a> SlipSearch<'a> {
     fn meant_by(&mut self, keys: &[String]) -> Option<Vec<String>> {
         let (name, above) = keys.split_last()?;
         let value = value_at(&self.document.entries, keys)?;
@@ -114,7 +116,21 @@ impl SlipSearch<'_> {
         let set = path.find_with(&self.document.entries, Matching::Loose, &self.in_document);
         let default = path.find_with(self.settings.defaults.nested(), Matching::Loose, &self.in_defaults);
         set.is_none_or(|(_, set)| set.is_omitted())
-            && default.is_none_or(|(_, default)| default.is_null() || fits(value, default))
+            && default.is_none_or(|(_, default)| default.is_null() || self.fits(value, default))
+    }
+
+    /// A section fits a map that takes any name, or has one of its names. A string fits where it would as an
+    /// environment variable.
+    fn fits(&self, value: &RawValue, default: &'a Value) -> bool {
+        match (value.as_str(), value.entries(), default.entries()) {
+            (Some(text), ..) => Kind::of(default).parse(text).is_ok(),
+            (_, Some(entries), Some(fields)) => {
+                let is_field =
+                    |name: &String| Path::of([name]).find_with(fields, Matching::Loose, &self.in_defaults).is_some();
+                fields.is_empty() || entries.keys().take(MAX_COMPARED_ENTRIES).any(is_field)
+            }
+            (_, entries, fields) => entries.is_none() && fields.is_none(),
+        }
     }
 }
 
@@ -149,14 +165,6 @@ fn entries_at<'a, N: Node>(root: &'a BTreeMap<String, N>, keys: &[String]) -> Op
 
 fn normalized(keys: &[String]) -> Vec<String> {
     keys.iter().map(|key| normalize_name(key)).collect()
-}
-
-/// A section fits only a section. A string fits where it would as an environment variable.
-fn fits(value: &RawValue, default: &Value) -> bool {
-    match value.as_str() {
-        Some(text) => Kind::of(default).parse(text).is_ok(),
-        None => value.entries().is_some() == default.entries().is_some(),
-    }
 }
 
 fn is_declared(keys: &[String], names: &Names) -> bool {
