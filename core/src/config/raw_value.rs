@@ -283,6 +283,18 @@ impl RawMap {
         if let RawValue::Map(map) = self.value_at_mut(keys)? { Some(map) } else { None }
     }
 
+    /// Replaces or removes the entry that exactly these keys lead to, if its map exists.
+    pub(crate) fn replace_entry(&mut self, keys: &[String], value: Option<RawValue>) {
+        if let Some((key, above)) = keys.split_last()
+            && let Some(map) = self.map_at_mut(above)
+        {
+            match value {
+                Some(value) => drop(map.entries.insert(key.clone(), value)),
+                None => drop(map.entries.remove(key)),
+            }
+        }
+    }
+
     /// Whether the map in `upper` is another variant, so that the entries of this one do not apply to it.
     pub(crate) fn is_replaced_by(&self, upper: &Self) -> bool {
         let Some(variant) = &self.variant else { return false };

@@ -6,6 +6,7 @@ mod cached_writes;
 mod concurrent_writes;
 mod custom;
 mod denial;
+mod dotted_keys;
 mod enums;
 mod etcd;
 mod expansion;

@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use super::dotted_keys::Parts;
 use super::merge::merge;
 use super::setup::Settings;
 use crate::base::error::{Error, ErrorKind, Result};
@@ -76,14 +77,16 @@ impl Assignment {
             let why = || format!("the list {list} is not stored, and its default is never saved: set the whole list");
             after.insert(&list, items.ok_or_else(why).map_err(invalid)?.1.clone(), names).map_err(invalid)?;
         }
+        let parts = Parts::of(&after, &path, &settings.lowest_layer().raw(), names);
+        let own_value = parts.replace(&mut after, self.value.clone());
         let path = spelled_as_in(&after, &path, names);
-        match &self.value {
+        match own_value {
             Some(value) => {
                 // The base may lack the list, which the program has from another layer.
                 RawMap::from(active).check_brackets(&path, names).map_err(invalid)?;
-                after.insert(&path, value.clone(), names).map_err(invalid)?;
+                after.insert(&path, value, names).map_err(invalid)?;
             }
-            None if after.remove(&path, names).is_some() => {}
+            None if after.remove(&path, names).is_some() || !parts.is_empty() => {}
             None if path.find(active, names).is_some() => after = (*before).clone(),
             None => return Err(Error::new(ErrorKind::NotFound, op).with_detail(format!("there is no setting {path}"))),
         }
@@ -99,9 +102,12 @@ impl Assignment {
         upper: &RawMap,
         names: &Names,
     ) -> Option<RawMap> {
-        let hiding = hiding_path(&change.path, upper, names).filter(|_| self.value.is_some())?;
+        let hiding = hiding_path(&change.path, upper, names)?;
+        // Keys with dots may have taken parts of the value.
+        let mut after = change.after.clone();
+        after.insert(&change.path, self.value.clone()?, names).ok()?;
         let mut stored = RawMap::default();
-        stored.insert(&hiding, hiding.find(&change.after.entries, names)?.1.clone(), names).ok()?;
+        stored.insert(&hiding, hiding.find(&after.entries, names)?.1.clone(), names).ok()?;
         Some(merge([merged, &stored], names))
     }
 

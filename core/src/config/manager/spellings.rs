@@ -43,14 +43,7 @@ pub(super) fn pair_with_unread_change(before: &RawMap, after: &RawMap, fields: &
 /// A copy of `file` in which an entry has another value, or is removed.
 fn with_entry(file: &RawMap, keys: &[String], value: Option<&RawValue>) -> RawMap {
     let mut file = file.clone();
-    if let Some((key, above)) = keys.split_last()
-        && let Some(map) = file.map_at_mut(above)
-    {
-        match value {
-            Some(value) => drop(map.entries.insert(key.clone(), value.clone())),
-            None => drop(map.entries.remove(key)),
-        }
-    }
+    file.replace_entry(keys, value.cloned());
     file
 }
 

@@ -1,0 +1,96 @@
+//! Finds the entries that set a part of a section from outside it, as `db.port: 2` does for `db`. No I/O.
+//!
+//! `set` and `unset` of the section must change them too, or they would override the result.
+
+use super::merge::merge;
+use crate::config::declared_names::Names;
+use crate::config::letter_case::Matching;
+use crate::config::path::{KeyIndex, Node, Path};
+use crate::config::raw_value::{Entries, RawMap, RawValue};
+
+/// An entry of a document whose keys have all the names of a section's path, but divided in another way.
+struct Part {
+    keys: Vec<String>,
+    /// The names that follow those of the section.
+    rest: Path,
+}
+
+/// The parts of one section that a document has outside the section's own entry.
+pub(super) struct Parts {
+    parts: Vec<Part>,
+    /// Those in the section.
+    names: Names,
+}
+
+impl Parts {
+    /// `lowest` is the layer that `document` is merged on.
+    pub(super) fn of(document: &RawMap, section: &Path, lowest: &RawMap, names: &Names) -> Self {
+        let mut parts = Vec::new();
+        add_candidates(&document.entries, &[], &section.flat().split('.').collect::<Vec<_>>(), &mut parts);
+        let own_keys = section.find(&document.entries, names).map(|(keys, _)| keys);
+        parts.retain(|part| Some(&part.keys) != own_keys.as_ref());
+        if !parts.is_empty() {
+            // The merge decides whether a key is a path, or a name of its own, as `shop.eu` may be beside `shop`.
+            let merged = merge([lowest, document], names);
+            let index = KeyIndex::new();
+            let merged_keys = |path: &Path| path.find_with(&merged.entries, names, &index).map(|(keys, _)| keys);
+            let section = merged_keys(section);
+            let is_inside = |keys: Vec<String>| section.as_ref().is_some_and(|section| keys.starts_with(section));
+            parts.retain(|part| merged_keys(&Path::of(&part.keys)).is_some_and(is_inside));
+        }
+        Self { parts, names: names.below(&[section.flat()]) }
+    }
+
+    pub(super) fn is_empty(&self) -> bool {
+        self.parts.is_empty()
+    }
+
+    /// Gives each part its value in `new`, the new section, and removes the parts that `new` lacks. Returns what is left
+    /// of `new` for the section's own entry. None if the parts have taken all of it.
+    pub(super) fn replace(&self, document: &mut RawMap, mut new: Option<RawValue>) -> Option<RawValue> {
+        for Part { keys, rest } in &self.parts {
+            let mut value = None;
+            if let Some(RawValue::Map(section)) = &mut new
+                && let Some((found, _)) = rest.find(&section.entries, &self.names)
+            {
+                value = take(&mut section.entries, &found);
+                if section.entries.is_empty() {
+                    new = None;
+                }
+            }
+            document.replace_entry(keys, value);
+        }
+        new
+    }
+}
+
+/// Adds the entries of the map at `above` whose names begin with `path`.
+fn add_candidates(entries: &Entries, above: &[String], path: &[&str], parts: &mut Vec<Part>) {
+    for (key, value) in entries {
+        let names: Vec<_> = key.split('.').collect();
+        if !names.iter().zip(path).all(|(name, wanted)| Matching::Loose.same(name, wanted)) {
+            continue;
+        }
+        let keys = [above, std::slice::from_ref(key)].concat();
+        match (names.get(path.len()..), value.entries()) {
+            (None, Some(below)) => add_candidates(below, &keys, &path[names.len()..], parts),
+            // A plain value with the section's own path is no part of it.
+            (None | Some([]), None) => {}
+            (Some(rest), _) => parts.push(Part { keys, rest: Path::of(rest.iter().copied()) }),
+        }
+    }
+}
+
+/// Removes the value at these keys, and the maps that become empty by that.
+fn take(entries: &mut Entries, keys: &[String]) -> Option<RawValue> {
+    let (key, rest) = keys.split_first()?;
+    if rest.is_empty() {
+        return entries.remove(key);
+    }
+    let RawValue::Map(below) = entries.get_mut(key)? else { return None };
+    let value = take(&mut below.entries, rest)?;
+    if below.entries.is_empty() {
+        entries.remove(key);
+    }
+    Some(value)
+}

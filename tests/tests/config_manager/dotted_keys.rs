@@ -1,0 +1,56 @@
+//! A key such as `db.port` is a part of the section `db`, also for a write.
+
+use gocore_etcd_core::ErrorKind;
+use gocore_etcd_core::config::{Document, Manager};
+use serde_json::{Value, json};
+
+use crate::fixtures::{Directory, manager, settings};
+
+fn shop(directory: &Directory) -> Manager<Value> {
+    let defaults = json!({"db": {"host": "localhost", "port": 1, "pool": {"min": 1, "max": 1}}, "levels": {}});
+    Manager::new("app", defaults).path(directory.path())
+}
+
+#[tokio::test]
+async fn a_set_of_a_section_replaces_its_keys_with_dots() {
+    for (before, path, value, after) in [
+        ("db.port: 2 # Why.\n", "db", json!({"port": 9}), "db.port: 9 # Why.\n"),
+        ("DB.Port: 2\n", "db", json!({"port": 9}), "DB.Port: 9\n"),
+        ("db.port: 2\ndb.host: a\n", "db", json!({"port": 9}), "db.port: 9\n"),
+        ("db.port: 2\ndb: {host: a}\n", "db", json!({"host": "b", "port": 9}), "db.port: 9\ndb: {host: b}\n"),
+        ("db.port: 2\ndb: {host: a}\n", "db", json!({"port": 9}), "db.port: 9\n"),
+        ("db.pool.min: 2\n", "db", json!({"pool": {"min": 9}}), "db.pool.min: 9\n"),
+        ("db.pool: {min: 2}\n", "db", json!({"pool": {"min": 9}}), "db.pool: {min: 9}\n"),
+        ("db: {pool.min: 2}\n", "db.pool", json!({"min": 9}), "db: {pool.min: 9}\n"),
+        ("db.pool: {min: 2}\ndb: {pool: {max: 2}}\n", "db.pool", json!({"min": 9}), "db.pool: {min: 9}\ndb: {}\n"),
+        ("levels: {org: a, org.web: a}\n", "levels.org", json!("b"), "levels: {org: b, org.web: a}\n"),
+    ] {
+        let directory = Directory::with(before);
+        shop(&directory).set(path, value).await.expect(before);
+        assert_eq!(directory.read(), after);
+    }
+}
+
+#[tokio::test]
+async fn an_unset_of_a_section_removes_its_keys_with_dots() {
+    for (before, path, after) in [
+        ("db.port: 2\ndb.pool.min: 2\nother: 1\n", "db", "other: 1\n"),
+        ("db.port: 2\ndb: {host: a}\nother: 1\n", "db", "other: 1\n"),
+        ("db.port: 2\ndb.pool.min: 2\n", "db.pool", "db.port: 2\n"),
+        ("levels: {org: a, org.web: a}\n", "levels.org", "levels: {org.web: a}\n"),
+    ] {
+        let directory = Directory::with(before);
+        shop(&directory).unset(path).await.expect(before);
+        assert_eq!(directory.read(), after);
+    }
+}
+
+#[tokio::test]
+async fn a_section_for_keys_with_dots_is_validated_even_if_a_higher_layer_hides_it() {
+    let directory = Directory::with("server.port: 2\n");
+    let overrides = Document::from_yaml("server: {port: 3}").expect("a document");
+    let manager = manager(settings("a", 1)).path(directory.path()).overrides(overrides);
+    let error = manager.set("server", json!({"port": 0})).await.expect_err("refused");
+    assert_eq!(error.kind(), ErrorKind::InvalidArgument);
+    assert_eq!(directory.read(), "server.port: 2\n");
+}
