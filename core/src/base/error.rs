@@ -293,10 +293,17 @@ impl Error {
 }
 
 /// Converts a key to a printable string. It is escaped and shortened, because keys may contain any bytes and may be
-/// long.
+/// long. A byte that is not UTF-8 is shown as `\xfe`.
 pub(crate) fn printable(key: &[u8]) -> String {
     const MAX: usize = 200;
-    let text: String = String::from_utf8_lossy(key).chars().take(MAX).flat_map(char::escape_debug).collect();
+    let units = key.utf8_chunks().flat_map(|it| it.valid().chars().map(Ok).chain(it.invalid().iter().map(Err)));
+    let mut text = String::new();
+    for unit in units.take(MAX) {
+        match unit {
+            Ok(character) => text.extend(character.escape_debug()),
+            Err(byte) => text.extend(byte.escape_ascii().map(char::from)),
+        }
+    }
     if key.len() > MAX { text + "…" } else { text }
 }
 

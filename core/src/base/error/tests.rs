@@ -27,6 +27,13 @@ fn a_key_of_any_bytes_stays_one_short_line() {
 }
 
 #[test]
+fn different_binary_keys_look_different() {
+    assert_eq!(printable(b"/\xc3\xa9\xfe\xc3\0"), r"/é\xfe\xc3\0");
+    assert_eq!(printable(br"/\xfe"), r"/\\xfe");
+    assert_eq!(printable(&[0xff; 201]), r"\xff".repeat(200) + "…");
+}
+
+#[test]
 fn the_innermost_key_is_kept() {
     let error = Error::new(ErrorKind::Lost, "lock.put").with_key("inner").with_key_if_missing("outer");
     assert_eq!(error.key(), Some("inner"));
