@@ -151,6 +151,32 @@ pub(crate) async fn assert_verdicts(connect: impl AsyncFn(&str, &str) -> Option<
 }
 
 #[tokio::test]
+async fn a_wildcard_before_a_single_label_is_refused_with_the_reason() {
+    let root = make(CA, None, valid);
+    let own = make(CA_FALSE, Some(&root), |params| {
+        let names = ["*.etcd", "*.etcd.shop"].map(|name| rcgen::SanType::DnsName(name.try_into().expect("a name")));
+        params.subject_alt_names = names.into();
+    });
+    let (pki, Setup { chain, key, ca }) = (Pki::new(), setup(&[&own], &[&root]));
+    fs::write(&pki.server.cert_file, chain).and(fs::write(&pki.server.key_file, key)).expect("written");
+    let server = Server::start(ServerOptions::new().tls(&pki)).await;
+    let connect = async |name| {
+        let tls = TlsConfig::new().ca(ca.as_bytes()).server_name(name);
+        Client::connect(ClientConfig::new([server.endpoint()]).tls(tls)).await
+    };
+    let _client = connect("etcd-0.etcd.shop").await.expect("two labels follow the wildcard");
+    for (name, why) in [
+        ("etcd-0.etcd", "a wildcard counts only"),
+        ("etcd-0.ETCD.", "a wildcard counts only"),
+        ("etcd.storage", "other names"),
+        ("a.b.etcd", "other names"),
+    ] {
+        let error = connect(name).await.expect_err(name);
+        assert!(error.to_string().contains(why), "{name}: {error}");
+    }
+}
+
+#[tokio::test]
 async fn each_kind_of_certificate_is_accepted_or_refused_with_ring() {
     needs!(Command(&["openssl", "version"]));
     assert_verdicts(async |endpoint, ca| {
