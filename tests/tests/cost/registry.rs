@@ -30,6 +30,21 @@ async fn registering_costs_two_requests_and_updating_and_deregistering_one_each(
 }
 
 #[tokio::test]
+async fn a_registration_that_ends_at_once_opens_no_stream() {
+    let server = MeteredServer::start().await;
+    let client = server.client().await;
+    let before = server.metrics().await;
+    let cost = cost_of(&server, async || {
+        for _ in 0..10 {
+            let registration = client.register(Descriptor::new("s", "1", "a:1"), TTL).await.expect("register");
+            registration.deregister().await.expect("deregister");
+        }
+    });
+    assert_eq!(cost.await, (30, 30));
+    assert_eq!((&server.metrics().await - &before).requests_of("LeaseKeepAlive"), 0);
+}
+
+#[tokio::test]
 async fn a_published_key_costs_what_a_registration_costs_and_creating_a_key_one_request() {
     let server = MeteredServer::start().await;
     let kv = warm_client(&server).await.kv();
