@@ -1,13 +1,15 @@
-//! A host name stands for all its addresses. Each test runs again in a process that has its own /etc/hosts.
+//! A host name stands for all its addresses. Each test runs again in a process that has its own /etc/hosts, and
+//! asks no name server.
 
 use std::net::SocketAddr;
 use std::process::Command;
+use std::time::Duration;
 use std::{env, fs, thread};
 
 use gocore_etcd_core::{Client, ClientConfig, TlsConfig};
 use gocore_etcd_tests::balancer::round_robin;
 use gocore_etcd_tests::needs::{Need, OWN_MOUNTS};
-use gocore_etcd_tests::{Cluster, Pki, Proxy, Server, ServerOptions, eventually};
+use gocore_etcd_tests::{Cluster, Log, Pki, Proxy, Server, ServerOptions, eventually};
 use tempfile::NamedTempFile;
 use tokio::task::JoinSet;
 
@@ -24,9 +26,12 @@ fn has_own_hosts() -> bool {
         return true;
     }
     let (hosts, test) = (NamedTempFile::new().expect("a file"), thread::current().name().expect("a test").to_owned());
+    let sources = NamedTempFile::new().expect("a file");
+    fs::write(&sources, "hosts: files\n").expect("the file can be written");
     let in_mount_namespace = || {
+        let script = r#"mount --bind "$0" /etc/hosts && mount --bind "$1" /etc/nsswitch.conf && shift && exec "$@""#;
         let mut command = Command::new("unshare");
-        command.args(["-rm", "sh", "-c", r#"mount --bind "$0" /etc/hosts && exec "$@""#]).arg(hosts.path());
+        command.args(["-rm", "sh", "-c", script]).args([hosts.path(), sources.path()]);
         command.env(HOSTS, hosts.path()).env("RESOLV_MULTI", "on");
         command
     };
@@ -95,6 +100,64 @@ async fn each_address_has_its_own_health_and_the_name_is_looked_up_again_after_f
     members[0].end_fault();
     members[1..].iter().for_each(Proxy::reset_and_refuse_connections);
     until_states(&client, &[("127.0.0.11", "healthy")]).await;
+}
+
+#[tokio::test]
+async fn an_outage_names_a_failing_lookup_until_the_name_is_known_again() {
+    if !has_own_hosts() {
+        return;
+    }
+    const LOOKUP: &str = "the lookup of the host name (DNS) fails";
+    let server = Server::plain().await;
+    let member = Proxy::start(server.address());
+    resolve_to(&[1]);
+    let client = connect_with(ClientConfig::new([format!("localhost:{}", member.address().port())])).await;
+    let kv = client.kv().with_timeout(Duration::from_millis(200));
+    let until_lookup_is_named = async |expected: bool| {
+        let is_as_expected = async || {
+            let error = kv.get("/k").await.expect_err("nothing listens").to_string();
+            let failure = client.status().endpoints[0].failure.clone()?;
+            let says_so = |text: &String| text.contains("Connection refused") && text.contains(LOOKUP) == expected;
+            [error, failure].iter().all(says_so).then_some(())
+        };
+        eventually(WAIT_TIMEOUT, &format!("the lookup is named: {expected}"), is_as_expected).await;
+    };
+    resolve_to(&[]);
+    member.reset_and_refuse_connections();
+    until_lookup_is_named(true).await;
+    resolve_to(&[1]);
+    until_lookup_is_named(false).await;
+}
+
+#[tokio::test]
+async fn an_unknown_name_is_looked_up_less_often_until_the_client_needs_it() {
+    if !has_own_hosts() {
+        return;
+    }
+    let server = Server::plain().await;
+    let members = [(); 2].map(|()| Proxy::start(server.address()));
+    let log = Log::capture("gocore_etcd_core=debug");
+    let lookups = || log.lines(&["the name cannot be looked up"]).len();
+    let pending = format!("localhost:{}", server.address().port());
+    let client = connect_with(ClientConfig::new(members.iter().map(Proxy::endpoint).chain([pending]))).await;
+    eventually(6 * WAIT_TIMEOUT, "there is no lookup for 5 s", async || {
+        let before = lookups();
+        tokio::time::sleep(Duration::from_secs(5)).await;
+        (before > 0 && lookups() == before).then_some(())
+    })
+    .await;
+
+    // With growing pauses, ten more lookups would take minutes.
+    let before = lookups();
+    members[0].reset_and_refuse_connections();
+    eventually(3 * WAIT_TIMEOUT, "the lookups are frequent again", async || {
+        client.kv().get("/k").await.expect("get");
+        (lookups() >= before + 10).then_some(())
+    })
+    .await;
+    resolve_to(&[1]);
+    members[1].reset_and_refuse_connections();
+    client.kv().get("/k").await.expect("the name is used");
 }
 
 #[tokio::test]

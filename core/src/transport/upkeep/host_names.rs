@@ -5,6 +5,7 @@
 
 use std::io;
 use std::net::SocketAddr;
+use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -14,10 +15,12 @@ use crate::transport::endpoints::endpoint::Endpoint;
 use crate::transport::endpoints::health::HealthState;
 use crate::transport::handle::Transport;
 use crate::transport::http2::target::{Location, look_up};
+use crate::transport::timing::SILENCE_TIMEOUT;
 
 const LOG: &str = "gocore_etcd_core::transport::host_names";
 
-/// The pause between two lookups. It grows only while some address works and the result stays the same.
+/// The pause between two lookups. It grows only while the result stays the same, and the client can do without a new
+/// address: one of this name works, or two others do. With a single other one, a failover would wait for a lookup.
 const MIN_PAUSE: Duration = Duration::from_millis(500);
 const MAX_PAUSE: Duration = Duration::from_secs(30);
 
@@ -44,10 +47,11 @@ impl Transport {
     async fn follow_name(self, first: Arc<Endpoint>) {
         let name = first.address().clone();
         let mut endpoints = vec![first];
-        let mut finished_probes = self.0.router.shared.finished_probes.subscribe();
+        let shared = &self.0.router.shared;
+        let mut finished_probes = shared.finished_probes.subscribe();
         let mut backoff = Backoff::new(MIN_PAUSE, MAX_PAUSE);
         loop {
-            let found = look_up(&name).await;
+            let found = look_up_for(&name, &endpoints).await;
             if self.update_name(&mut endpoints, found) {
                 backoff.reset();
             }
@@ -58,7 +62,13 @@ impl Transport {
                 let failing = endpoints.iter().filter(|endpoint| endpoint.failure().is_some()).count();
                 if endpoints.is_empty() {
                     return;
-                } else if failing == endpoints.len() || (failing > 0 && next_lookup <= SuspendAwareInstant::now()) {
+                } else if failing == 0 {
+                    // It would be out of date at the next failure.
+                    set_lookup_failure(&endpoints, None);
+                } else if failing == endpoints.len() && !shared.health().has_spare_endpoint() {
+                    backoff.reset();
+                    break;
+                } else if next_lookup <= SuspendAwareInstant::now() {
                     break;
                 }
                 // Never fails: the transport owns the sender.
@@ -103,4 +113,23 @@ impl Transport {
         endpoints.extend(added);
         has_changed
     }
+}
+
+/// Looks up `name`, and tells its `endpoints` if that fails or takes long. That is no reason for a warning, because in
+/// Kubernetes a name is unknown at each restart of its pod.
+async fn look_up_for(name: &Address, endpoints: &[Arc<Endpoint>]) -> io::Result<Vec<SocketAddr>> {
+    let mut lookup = pin!(look_up(name));
+    let found = match tokio::time::timeout(SILENCE_TIMEOUT, &mut lookup).await {
+        Ok(found) => found,
+        Err(_) => {
+            set_lookup_failure(endpoints, Some("no answer"));
+            lookup.await
+        }
+    };
+    set_lookup_failure(endpoints, found.as_ref().err().map(ToString::to_string).as_deref());
+    found
+}
+
+fn set_lookup_failure(endpoints: &[Arc<Endpoint>], why: Option<&str>) {
+    endpoints.iter().for_each(|endpoint| endpoint.set_lookup_failure(why));
 }
