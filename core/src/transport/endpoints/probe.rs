@@ -59,6 +59,8 @@ pub(in crate::transport) struct ProbeResult {
     pub(in crate::transport) replacement: Option<Connection>,
     /// Whether the replacement has answered so much sooner that requests on the current connection may be sent again.
     pub(in crate::transport) has_overtaken: bool,
+    /// The header of the response, if etcd has executed the read instead of refusing it.
+    pub(in crate::transport) header: Option<PbResponseHeader>,
 }
 
 impl ProbeResult {
@@ -70,6 +72,7 @@ impl ProbeResult {
             is_misdirected: false,
             replacement: None,
             has_overtaken: false,
+            header: None,
         }
     }
 
@@ -232,9 +235,11 @@ impl Probe<'_> {
                 Ok(()) => read(connection, self.key, None, serializable).await,
                 Err(error) => Err(failure::unavailable(error)),
             };
-            let status = match response.map(|header| self.cluster.check(header.cluster_id)) {
-                Ok(Ok(())) => return alive,
-                Ok(Err(wrong)) => return ProbeResult::wrong_cluster(&wrong),
+            let status = match response {
+                Ok(header) => match self.cluster.check(header.cluster_id) {
+                    Ok(()) => return ProbeResult { header: Some(header), ..alive },
+                    Err(wrong) => return ProbeResult::wrong_cluster(&wrong),
+                },
                 Err(status) => status,
             };
             tries += 1;

@@ -1,7 +1,7 @@
 //! State that all endpoints of a client share.
 
-use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock};
 use std::time::Duration;
 
 use arc_swap::ArcSwapOption;
@@ -22,6 +22,10 @@ pub(in crate::transport) struct SharedState {
     pub(in crate::transport) probe_key: Vec<u8>,
     /// A key that the user is known to be allowed to read, for routine checks.
     pub(in crate::transport) readable_key: ArcSwapOption<Vec<u8>>,
+    /// Whether etcd has permitted a probe of a client without a user. All its requests are sent like that one.
+    pub(in crate::transport) has_permitted_probe: AtomicBool,
+    /// The first version that a member of our cluster has named while a new connection was checked.
+    pub(in crate::transport) server_version: OnceLock<String>,
     /// The raft term in the last response, which grows with each new leader. Not the highest: a restore resets it.
     pub(in crate::transport) term: watch::Sender<u64>,
     health: Mutex<Health>,
@@ -41,6 +45,8 @@ impl SharedState {
             cluster: OurCluster::new(dial_timeout),
             probe_key,
             readable_key: ArcSwapOption::empty(),
+            has_permitted_probe: AtomicBool::new(false),
+            server_version: OnceLock::new(),
             term: watch::Sender::new(0),
             health: Mutex::default(),
             connected_since: AtomicU64::new(unix_seconds()),
@@ -48,6 +54,13 @@ impl SharedState {
             finished_probes: watch::Sender::new(0),
             refused_raw_token: watch::Sender::new(None),
         })
+    }
+
+    /// Records that etcd lets the user read a key. Routine checks use the first such key.
+    pub(in crate::transport) fn record_readable_key(&self, key: &[u8]) {
+        if self.readable_key.load().is_none() && !key.is_empty() {
+            self.readable_key.store(Some(Arc::new(key.to_vec())));
+        }
     }
 
     /// Changes of an endpoint's state go through [`update_health`](Self::update_health) instead.

@@ -2,7 +2,7 @@
 
 use std::error::Error as StdError;
 
-use etcd_client::proto::PbResponseHeader;
+use etcd_client::proto::{PbResponseHeader, PbStatusResponse};
 use prost::Message;
 use prost::encoding::decode_varint;
 use tower::BoxError;
@@ -41,13 +41,26 @@ pub(in crate::transport) async fn fetch(
     connection: &Connection,
     has_password: bool,
 ) -> Result<PbResponseHeader, BoxError> {
+    Ok(fetch_with_version(connection, has_password).await?.0)
+}
+
+/// As [`fetch`]. Also returns the version of etcd, if the status request was the one that it has answered.
+pub(in crate::transport) async fn fetch_with_version(
+    connection: &Connection,
+    has_password: bool,
+) -> Result<(PbResponseHeader, Option<String>), BoxError> {
     for sends_txn in [has_password, !has_password] {
         let response = match sends_txn {
             true => connection.call(None, &TxnRequest::default(), MAX_RESPONSE).await,
             false => connection.call(None, &StatusRequest {}, MAX_RESPONSE).await,
         };
         match response {
-            Ok(response) => return Ok(header_of(&response)),
+            Ok(response) if sends_txn => return Ok((header_of(&response), None)),
+            Ok(response) => {
+                // The client asks again for a version that is malformed here, and logs that error.
+                let version = PbStatusResponse::decode(&*response).ok().map(|status| status.version);
+                return Ok((header_of(&response), version));
+            }
             Err(status) if status.source().is_some() => return Err(status.into()),
             Err(status) if error_class::classify(&status).action == RetryAction::Retry => {
                 return Err(TemporaryRefusal(status.message().to_owned()).into());
@@ -55,7 +68,7 @@ pub(in crate::transport) async fn fetch(
             Err(_) => {}
         }
     }
-    Ok(PbResponseHeader::default())
+    Ok((PbResponseHeader::default(), None))
 }
 
 /// The header of an encoded response. Its fields are 0 if there is none.

@@ -32,15 +32,19 @@ impl Transport {
         }
     }
 
-    /// Queries one member's version, once.
+    /// Queries one member's version, once. Sends nothing if the check of a connection has shown it.
     pub(in crate::transport) async fn query_server_version(&self, deadline: Deadline) {
         let call = Call { op: "client.version", key: &[], deadline, kind: CallKind::Read, sent: None };
-        let features = match self.call(call, &StatusRequest {}).await {
-            Ok(status) => {
-                if let Some(problem) = known_server_problem(&status.version) {
-                    tracing::warn!(target: LOG, version = status.version, "this etcd {problem}; please update it");
+        let version = match self.0.router.shared.server_version.get() {
+            Some(version) => Ok(version.clone()),
+            None => self.call(call, &StatusRequest {}).await.map(|status| status.version),
+        };
+        let features = match version {
+            Ok(version) => {
+                if let Some(problem) = known_server_problem(&version) {
+                    tracing::warn!(target: LOG, version, "this etcd {problem}; please update it");
                 }
-                Version::parse(&status.version).map_or(ServerFeatures::UNKNOWN, Version::features)
+                Version::parse(&version).map_or(ServerFeatures::UNKNOWN, Version::features)
             }
             // etcd checks a permission for this request only since 3.4.42, 3.5.28 and 3.6.0.
             Err(error) if error.kind() == ErrorKind::PermissionDenied => ServerFeatures::ALL,

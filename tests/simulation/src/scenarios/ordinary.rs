@@ -27,8 +27,9 @@ pub(super) async fn run(world: World) {
     }
     (0..cluster.member_count()).for_each(|member| cluster.delay(CLIENT, member, ROUND_TRIP / 2, 2 * HOUR));
 
-    // TCP, the cluster's id, the probe with the login, and the user's first requests.
-    let client = in_round_trips(4, "connecting", Client::connect(world.config(CLIENT))).await;
+    // TCP, the cluster's id, the probe with the login, and the first requests of a user.
+    let round_trips = if cluster.has_users() { 4 } else { 3 };
+    let client = in_round_trips(round_trips, "connecting", Client::connect(world.config(CLIENT))).await;
     let register = client.register(Descriptor::new("api", "1", "10.0.0.5:80"), Duration::ZERO);
     let instance = if registers { Some(in_round_trips(2, "register", register).await) } else { None };
     let _lease = if has_lease { Some(in_round_trips(1, "a grant", client.lease(PAUSE)).await) } else { None };
