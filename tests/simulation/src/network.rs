@@ -19,6 +19,9 @@ use crate::random;
 /// How many bytes may be in transit in one direction before the sender waits.
 const MAX_IN_TRANSIT: usize = 1 << 20;
 
+/// The largest packet that passes a path which loses large ones.
+const MAX_SMALL_PACKET: usize = 1400;
+
 /// How long a server needs to start processing a request.
 const DISPATCH_TIME: Duration = Duration::from_millis(1);
 
@@ -39,6 +42,8 @@ pub(crate) struct Path {
 struct PathState {
     /// Until when nothing arrives: at the member, at the client.
     silent_until: [Option<Instant>; 2],
+    /// Until when no large packet arrives at the client.
+    loses_large_packets_until: Option<Instant>,
     /// How much longer messages take.
     delay: Duration,
     /// How long each byte takes on a connection. Zero for an unlimited bandwidth.
@@ -61,6 +66,11 @@ impl Path {
     pub(crate) fn silence(&self, direction: Direction, end: Instant) {
         let until = &mut locked(&self.state).silent_until[direction as usize];
         *until = (*until).max(Some(end));
+    }
+
+    /// Holds back each connection from its first large packet to the client until `end`, as TCP does with a wrong MTU.
+    pub(crate) fn lose_large_packets(&self, end: Instant) {
+        locked(&self.state).loses_large_packets_until = Some(end);
     }
 
     pub(crate) fn set_delay(&self, delay: Duration) {
@@ -102,6 +112,13 @@ impl Path {
         locked(&self.state).connections.push(Arc::downgrade(&wire));
         let end = |receives| ConnectionEnd { path: Arc::clone(self), wire: Arc::clone(&wire), receives, timer: None };
         (end(Direction::ToClient), end(Direction::ToMember))
+    }
+
+    /// Until when a chunk of this size is held back.
+    fn held_until(&self, direction: Direction, size: usize) -> Option<Instant> {
+        let is_large = direction == Direction::ToClient && size > MAX_SMALL_PACKET;
+        let lost_until = locked(&self.state).loses_large_packets_until.filter(|_| is_large);
+        self.silent_until(direction).max(lost_until)
     }
 
     fn silent_until(&self, direction: Direction) -> Option<Instant> {
@@ -210,7 +227,7 @@ impl AsyncRead for ConnectionEnd {
                     return Poll::Ready(Err(reset_error()));
                 }
                 let pipe = &mut wire.pipes[self.receives as usize];
-                let Some((at, _)) = pipe.in_transit.front() else {
+                let Some((at, chunk)) = pipe.in_transit.front() else {
                     pipe.reader = Some(cx.waker().clone());
                     return Poll::Pending;
                 };
@@ -220,7 +237,7 @@ impl AsyncRead for ConnectionEnd {
                     .last_read
                     .filter(|(_, previous_arrival)| *previous_arrival + DISPATCH_TIME < *at)
                     .map(|(read_at, _)| read_at + DISPATCH_TIME);
-                let at = self.path.silent_until(self.receives).max(dispatched_at).unwrap_or(*at).max(*at);
+                let at = self.path.held_until(self.receives, chunk.len()).max(dispatched_at).unwrap_or(*at).max(*at);
                 if at <= Instant::now()
                     && let Some((at, mut bytes)) = pipe.in_transit.pop_front()
                 {

@@ -26,6 +26,7 @@ mod loss;
 mod lossless;
 mod member;
 mod ordinary;
+mod packets;
 mod pages;
 mod paused;
 mod progress;
@@ -101,6 +102,13 @@ pub const ALL: &[Scenario] = &[
                 Settings { auth_token_ttl: settings.auth_token_ttl.and(Some(TOKEN_TTL)), ..settings },
                 links::run,
             )
+        },
+    },
+    Scenario {
+        name: "packets",
+        run: |options, settings| {
+            let auth_token_ttl = settings.auth_token_ttl.and(Some(TOKEN_TTL));
+            run(options, Settings { auth_token_ttl, ..settings }, packets::run)
         },
     },
     Scenario {

@@ -2,7 +2,7 @@
 //! (`tests/simulation/src/scenarios/links.rs`).
 
 use std::pin::pin;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use futures_util::future::select;
 use gocore_etcd_core::{Client, ClientConfig, KvView, Range};
@@ -144,6 +144,46 @@ async fn a_watch_leaves_a_path_that_loses_large_packets_although_renewals_pass()
     narrow.hold_responses();
     client_of(&server).await.kv().put("/flags/large", vec![0; 3000]).await.expect("put");
     until_it_has(&view, 2).await;
+}
+
+#[tokio::test]
+async fn a_view_is_behind_for_as_long_as_its_only_path_loses_large_packets() {
+    let server = Server::plain().await;
+    let narrow = Proxy::start(server.address());
+    let log = Log::capture("gocore_etcd_core=info");
+    let client = client([narrow.endpoint()]).await;
+    let view = live_view(&client).await;
+    narrow.spare_small_packets();
+    narrow.hold_responses();
+    client_of(&server).await.kv().put("/flags/large", vec![0; 3000]).await.expect("put");
+    let written_at = Instant::now();
+    let has_stalled_twice = async || (log.lines(&["watches resumed"]).len() >= 2).then_some(());
+    eventually(LONG_TIMEOUT, "a third stream confirms the watch", has_stalled_twice).await;
+    let missed = written_at.elapsed();
+    assert!(view.age() >= missed / 2, "the age is {:?} after {missed:?}", view.age());
+    assert_eq!(client.status().watches[0].state, "behind");
+    narrow.end_fault();
+    until_it_has(&view, 2).await;
+    eventually(LONG_TIMEOUT, "the view is current", async || view.age().is_zero().then_some(())).await;
+}
+
+#[tokio::test]
+async fn a_snapshot_on_a_path_that_loses_large_packets_causes_one_warning() {
+    const WARNING: [&str; 3] = ["WARN", "no attempt at this request", "/routes/"];
+    let server = Server::plain().await;
+    client_of(&server).await.kv().put("/routes/all", vec![0; 3000]).await.expect("put");
+    let narrow = Proxy::start(server.address());
+    let log = Log::capture("gocore_etcd_core=debug");
+    let client = client([narrow.endpoint()]).await;
+    narrow.spare_small_packets();
+    narrow.hold_responses();
+    let view = client.kv().view(Range::prefix("/routes/")).expect("view");
+    log.until(LONG_TIMEOUT, &WARNING).await;
+    // A fixed sleep, because nothing more may be logged while the snapshot is read again.
+    tokio::time::sleep(Duration::from_secs(25)).await;
+    assert_eq!(log.lines(&WARNING).len(), 1);
+    narrow.end_fault();
+    until_it_has(&view, 1).await;
 }
 
 #[tokio::test]

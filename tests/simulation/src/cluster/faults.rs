@@ -154,6 +154,13 @@ impl Cluster {
         }
     }
 
+    /// Lets no large packet of any member reach a client, for a while. New connections work until their first one.
+    pub(crate) fn lose_large_packets(&self, client: &str, duration: Duration) {
+        trace!("no large packet arrives at {client} for {duration:.1?}");
+        let end = Instant::now() + duration;
+        self.0.members.iter().for_each(|member| member.paths.for_client(client).lose_large_packets(end));
+    }
+
     /// Makes all messages between a client and a member take longer, for a while.
     pub(crate) fn delay(&self, client: &str, member: usize, delay: Duration, duration: Duration) {
         trace!("messages between {client} and member {member} take {delay:.1?} for {duration:.1?}");

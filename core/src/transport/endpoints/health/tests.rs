@@ -214,3 +214,19 @@ proptest! {
         }
     }
 }
+
+#[test]
+fn copies_that_stay_silent_cause_one_warning() {
+    let mut health = healthy();
+    let mut warns = |attempts, silent_since, now| {
+        let request = SlowRequest { attempts, endpoint: A, silent_since: at(silent_since), is_overtaken: true };
+        health.take_warning_of_failed_copy(request, at(now))
+    };
+    assert!(!warns(1, 0, 20_000), "it has no copy yet");
+    assert!(!warns(2, 20_000, 27_000));
+    assert!(warns(2, 20_000, 28_000));
+    for start in (40_000..400_000).step_by(20_000) {
+        assert!(!warns(2, start, start + 8000), "the snapshot has started again");
+    }
+    assert!(warns(2, 500_000, 508_000), "another failure");
+}
