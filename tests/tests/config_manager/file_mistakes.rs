@@ -142,6 +142,47 @@ async fn unset_deletes_no_value_that_is_not_read() {
 }
 
 #[tokio::test]
+async fn an_unset_that_would_put_an_unread_value_into_effect_is_refused() {
+    for text in ["db.port: 1\ndb: {port: 2}\n", "db: {port: 1, Port: 2}\n"] {
+        let directory = Directory::with(text);
+        assert_eq!(shop(&directory).unset("db.port").await.expect_err(text).kind(), ErrorKind::Malformed);
+        assert_eq!(directory.read(), text);
+    }
+}
+
+#[tokio::test]
+async fn a_set_that_would_add_an_entry_that_is_not_read_is_refused() {
+    let directory = Directory::with("db.port: 2\n");
+    let manager = Manager::new("app", json!({"db.port": 1})).path(directory.path());
+    assert_eq!(manager.set("db", json!({"port": 9})).await.expect_err("refused").kind(), ErrorKind::Malformed);
+    assert_eq!(directory.read(), "db.port: 2\n");
+}
+
+#[tokio::test]
+async fn a_program_without_a_type_can_write_both_spellings_that_it_gets() {
+    let directory = Directory::with("env: {HTTP_PROXY: a, http_proxy: a}\n");
+    let manager = Manager::new("app", json!({"env": {"HTTP_PROXY": ""}})).path(directory.path());
+    let both = |upper: &str, lower: &str| json!({"env": {"HTTP_PROXY": upper, "http_proxy": lower}});
+    assert_eq!(*manager.set("env.http_proxy", "b").await.expect("set"), both("a", "b"));
+    assert_eq!(*manager.set("env.HTTP_PROXY", "c").await.expect("set"), both("c", "b"));
+    assert_eq!(*manager.update(|_| both("d", "e")).await.expect("updated"), both("d", "e"));
+    assert_eq!(*manager.unset("env.http_proxy").await.expect("unset"), json!({"env": {"HTTP_PROXY": "d"}}));
+    assert_eq!(*manager.set("env", &both("f", "g")["env"]).await.expect("set"), both("f", "g"));
+    assert_eq!(*manager.unset("env").await.expect("unset"), json!({"env": {"HTTP_PROXY": ""}}));
+}
+
+#[tokio::test]
+async fn a_write_without_a_type_does_not_end_up_in_another_spelling() {
+    let directory = Directory::with("db: {host: a}\nDB: {port: 2}\n");
+    let manager = Manager::new("app", json!({"db": {"host": "", "port": 1}})).path(directory.path());
+    let wanted = json!({"db": {"host": "a", "port": 7}, "DB": {"port": 2}});
+    for written in [manager.set("db.port", 7).await, manager.update(|_| wanted.clone()).await] {
+        assert_eq!(written.expect_err("refused").kind(), ErrorKind::Malformed);
+    }
+    assert_eq!(manager.set("DB.port", 7).await.expect("set")["DB"]["port"], 7);
+}
+
+#[tokio::test]
 async fn two_spellings_of_a_field_get_one_warning_with_both_lines() {
     for (text, expected) in [
         ("max_conns: 1\nmax-conns: 2\n", r#""max-conns" in line 2 and "max_conns" in line 1"#),

@@ -7,6 +7,7 @@ use std::sync::Arc;
 use super::shared_state::{ActiveConfig, SharedState};
 use super::similar_names::without_secrets;
 use super::spellings::{self, Pair};
+use super::unread_changes;
 use super::unused_names::{Slip, UnusedNames};
 use crate::base::error::{Error, ErrorKind, Result};
 use crate::base::escape::escape;
@@ -37,8 +38,8 @@ impl<V: Clone> SharedState<V> {
         }
     }
 
-    /// Refuses a patch that changes an entry of a file which the program does not read. The write would lose that
-    /// entry's value, and have no effect. `after` is the result of the patch, and `fields` what the program makes of it.
+    /// Refuses a patch that would lose a value or have no effect, because the program does not read an entry of the
+    /// file. `after` is the result of the patch, and `fields` what the program makes of it.
     pub(super) fn check_changes_are_read(&self, patch: &Patch, after: &RawMap, fields: &Map) -> Result<()> {
         let settings = self.settings();
         let source = &*settings.sources[0];
@@ -46,10 +47,13 @@ impl<V: Clone> SharedState<V> {
             return Ok(());
         }
         let fields = settings.known_fields(fields);
-        let Some(pair) = spellings::pair_with_unread_change(patch.before(), after, fields, &settings.names) else {
+        let Some(pair) = unread_changes::first_pair(patch, after, fields, settings) else {
             return Ok(());
         };
-        let why = format!("this would change text that is not read: {}", pair_warnings(source, &[pair]).concat());
+        let why = format!(
+            "this would change text that is not read, or have no effect: {}",
+            pair_warnings(source, &[pair]).concat()
+        );
         Err(Error::new(ErrorKind::Malformed, patch.op()).with_key(source.name()).with_detail(why))
     }
 }

@@ -5,12 +5,12 @@
 use std::borrow::Cow;
 use std::collections::BTreeMap;
 
-use super::merge::{MAX_SPELLINGS, with_key_spelling_of};
+use super::merge::MAX_SPELLINGS;
 use super::similar_names::MAX_WARNINGS;
 use crate::config::declared_names::Names;
 use crate::config::flatten::MAX_DEPTH;
 use crate::config::letter_case::{Matching, NameRule, normalize_name};
-use crate::config::path::{KeyIndex, Node, Path, value_at};
+use crate::config::path::{KeyIndex, Node, Path};
 use crate::config::raw_value::{Entries, RawMap, RawValue};
 use crate::config::value::Map;
 
@@ -22,29 +22,6 @@ pub(super) fn pairs(file: &RawMap, fields: &Map, names: &Names) -> Vec<Pair> {
     let mut search = Search { fields, index: KeyIndex::new(), names, pairs: Vec::new() };
     search.in_map(entries_below(&[], &file.entries).collect(), &[]);
     search.pairs
-}
-
-/// The first pair of which a write changes or removes an entry that the program does not read.
-pub(super) fn pair_with_unread_change(before: &RawMap, after: &RawMap, fields: &Map, names: &Names) -> Option<Pair> {
-    let is_unread_change = |keys: &Vec<String>| {
-        let new = value_at(&after.entries, keys);
-        if value_at(&before.entries, keys) == new {
-            return false;
-        }
-        // The entry is read if changing it alone changes what the field gets.
-        let (field, ..) = Path::of(keys).follow(fields, Matching::Loose);
-        let read =
-            |file: &RawMap| value_at(&with_key_spelling_of(file, &fields.into(), names).entries, &field).cloned();
-        read(&with_entry(before, keys, new)) == read(before)
-    };
-    pairs(before, fields, names).into_iter().find(|pair| pair.iter().any(is_unread_change))
-}
-
-/// A copy of `file` in which an entry has another value, or is removed.
-fn with_entry(file: &RawMap, keys: &[String], value: Option<&RawValue>) -> RawMap {
-    let mut file = file.clone();
-    file.replace_entry(keys, value.cloned());
-    file
 }
 
 /// An entry of the file, seen from one map of the program.
