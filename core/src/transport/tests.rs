@@ -66,7 +66,7 @@ async fn put(transport: &Transport) -> Result<()> {
 
 async fn connect(config: &ClientConfig) -> (Transport, Tasks) {
     let tasks = Tasks::new();
-    (Transport::connect(config, &Keyspace::new(""), &tasks).await.unwrap(), tasks)
+    (Transport::connect(config, config.resolve().unwrap(), &Keyspace::new(""), &tasks).await.unwrap(), tasks)
 }
 
 #[tokio::test]

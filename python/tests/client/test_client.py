@@ -4,10 +4,14 @@ import dataclasses
 import gc
 import inspect
 import json
+import os
 import threading
 import time
+from concurrent.futures import ThreadPoolExecutor
 from functools import partial
+from pathlib import Path
 
+import certifi
 import pytest
 
 import gocore_etcd
@@ -222,3 +226,16 @@ def test_a_client_reports_its_status_and_its_metrics(endpoint, prefix):
         assert [(held["key"], held["state"]) for held in status["locks"]] == [(lock.key, "held")]
         assert json.loads(json.dumps(status)) == status
         assert 'gocore_etcd_held{kind="lock"} 1\n' in client.metrics()
+
+
+def test_reading_the_authorities_of_the_system_delays_no_other_client(client, tmp_path, monkeypatch):
+    os.mkfifo(store := tmp_path / "authorities.pem")
+    monkeypatch.setenv("SSL_CERT_FILE", str(store))
+    monkeypatch.delenv("SSL_CERT_DIR", raising=False)
+    with ThreadPoolExecutor(1) as pool:
+        connecting = pool.submit(Client, "https://127.0.0.1:1", lazy=True)
+        # This returns when the library has opened the file. It gets the certificates only once.
+        with store.open("w") as file:
+            assert client.kv.get(client.key("nothing"), timeout=60) is None
+            file.write(Path(certifi.where()).read_text())
+        connecting.result(timeout=60).close()

@@ -26,7 +26,8 @@ fn alive_tasks() -> usize {
 /// Grants `count` leases. They are renewed until `tasks` is shut down.
 async fn grant(endpoint: &str, tasks: &Tasks, count: usize, ttl: Duration) -> (LeaseClient, Vec<Lease>) {
     let config = ClientConfig::new([endpoint]).dial_timeout(TIMEOUT).request_timeout(TIMEOUT);
-    let transport = Transport::connect(&config, &Keyspace::new(""), tasks).await.expect("connect");
+    let resolved = config.resolve().expect("valid");
+    let transport = Transport::connect(&config, resolved, &Keyspace::new(""), tasks).await.expect("connect");
     let kv_client = KvClient::new(transport, tasks.clone(), TIMEOUT).with_op("test");
     let leases = LeaseClient::new(kv_client.clone(), tasks.clone());
     let ttl = Ttl::new("test", ttl, ttl).expect("valid");
