@@ -157,8 +157,11 @@ impl Kv {
     /// nothing is applied then. Lost if a guard does not hold, in the cases that [`Txn::guarded_by`] lists; nothing
     /// is written then. Other conditions that do not hold are not an error:
     /// [`TxnResult::succeeded`] is false. PermissionDenied if the user lacks a permission for any of its keys, in
-    /// either branch; etcd does not say for which, so the error has a [key](Error::key) only if there is just one.
-    /// A put under a lease also needs the permission for all other keys of that lease.
+    /// either branch. A put under a lease also needs the permission for all other keys of that lease. NotFound if a
+    /// lease has ended, and Compacted if the revision of a read is gone.
+    ///
+    /// etcd does not say which key has caused a refusal. So such an error has a [key](Error::key) only if the
+    /// transaction has just one.
     pub async fn commit(&self, mut txn: Txn) -> Result<TxnResult> {
         let wrapping = txn.wrap_in_guards();
         let kind = if txn.has_writes() { CallKind::Write } else { CallKind::Read };
@@ -168,6 +171,11 @@ impl Kv {
         let result = self.kv_client.clone().with_op("kv.commit").commit(txn, kind).await;
         let mut result = result.map_err(|error| match error.kind() {
             ErrorKind::PermissionDenied if keys.len() > 1 => denied_for_one_of(&keys),
+            ErrorKind::InvalidArgument | ErrorKind::NotFound | ErrorKind::Compacted | ErrorKind::ResourceExhausted
+                if keys.len() > 1 =>
+            {
+                error.without_key()
+            }
             _ => keys.iter().fold(error, |error, (key, end)| with_denied_range(error, key, end)),
         })?;
         if let Some(lost) = lost_guard_error.filter(|_| !result.succeeded) {

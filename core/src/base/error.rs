@@ -189,6 +189,11 @@ impl Error {
         self
     }
 
+    pub(crate) fn without_key(mut self) -> Self {
+        self.0.key = None;
+        self
+    }
+
     /// Sets the key if there is none yet. A key that an inner layer has set is more specific.
     pub(crate) fn with_key_if_missing(self, key: impl AsRef<[u8]>) -> Self {
         if self.0.key.is_some() || key.as_ref().is_empty() { self } else { self.with_key(key) }

@@ -145,3 +145,31 @@ async fn a_transaction_that_etcd_refuses_is_an_invalid_argument_and_changes_noth
     assert!(kv.commit(txn_of_puts(128)).await.expect("the most that is allowed").succeeded);
     assert_eq!(kv.list(Range::prefix("/many/").count_only()).await.expect("list").count, 128);
 }
+
+#[tokio::test]
+async fn a_refused_transaction_names_a_key_only_if_it_has_just_one() {
+    let (server, client) = server_and_client().await;
+    let kv = client.kv();
+    let revisions = put_keys(&client, &["/a", "/b"]).await;
+    server.client().await.kv_client().compact(revisions[1], None).await.expect("compact");
+    for (kind, culprits) in [
+        (ErrorKind::InvalidArgument, vec![Op::put("/b", "1"), Op::put("/b", "2")]),
+        (ErrorKind::NotFound, vec![Op::put_under("/b", "v", 12345)]),
+        (ErrorKind::Compacted, vec![Op::Get(Range::key("/b").at_revision(revisions[0]))]),
+        (ErrorKind::ResourceExhausted, vec![Op::put("/b", vec![0; 1600 << 10])]),
+    ] {
+        let after = |first: Txn| culprits.iter().cloned().fold(first, Txn::then);
+        assert_eq!(expect_error(kind, kv.commit(after(Txn::new())).await).key(), Some("/b"));
+        assert_eq!(expect_error(kind, kv.commit(after(Txn::new().then(Op::put("/a", "v")))).await).key(), None);
+    }
+}
+
+#[tokio::test]
+async fn the_error_for_too_many_operations_names_their_count_and_the_flag_of_etcd() {
+    let (_server, client) = server_and_client().await;
+    let gets = |count| (0..count).fold(Txn::new(), |txn, n| txn.then(Op::get(format!("/{n}"))));
+    for (txn, count) in [(gets(129), 129), (gets(99).otherwise(Op::Txn(gets(40))), 139)] {
+        let message = expect_error(ErrorKind::InvalidArgument, client.kv().commit(txn).await).to_string();
+        assert!(message.contains(&format!(" {count} operations")) && message.contains("--max-txn-ops"), "{message}");
+    }
+}
