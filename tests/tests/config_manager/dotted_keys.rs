@@ -32,6 +32,14 @@ async fn a_set_of_a_section_replaces_its_keys_with_dots() {
 }
 
 #[tokio::test]
+async fn a_set_of_a_section_changes_the_names_with_dots_that_it_has_a_value_for() {
+    let directory = Directory::with("db.port: 2\ndb.host: a\n");
+    let manager = Manager::new("app", json!({"db.port": 1, "db.host": ""})).path(directory.path());
+    assert_eq!(*manager.set("db", json!({"port": 9})).await.expect("set"), json!({"db.port": 9, "db.host": "a"}));
+    assert_eq!(directory.read(), "db.port: 9\ndb.host: a\n");
+}
+
+#[tokio::test]
 async fn an_unset_of_a_section_removes_its_keys_with_dots() {
     for (before, path, after) in [
         ("db.port: 2\ndb.pool.min: 2\nother: 1\n", "db", "other: 1\n"),

@@ -151,11 +151,14 @@ async fn an_unset_that_would_put_an_unread_value_into_effect_is_refused() {
 }
 
 #[tokio::test]
-async fn a_set_that_would_add_an_entry_that_is_not_read_is_refused() {
-    let directory = Directory::with("db.port: 2\n");
-    let manager = Manager::new("app", json!({"db.port": 1})).path(directory.path());
-    assert_eq!(manager.set("db", json!({"port": 9})).await.expect_err("refused").kind(), ErrorKind::Malformed);
-    assert_eq!(directory.read(), "db.port: 2\n");
+async fn a_write_that_would_create_a_pair_with_an_unread_entry_is_refused() {
+    let directory = Directory::with("DB.port: 2\n");
+    let manager = shop(&directory);
+    let update = |shop: &Shop| Shop { db: Database { host: "a".to_owned(), port: 2 }, ..shop.clone() };
+    for written in [manager.set("replicas", json!([{"port": 1, "Port": 2}])).await, manager.update(update).await] {
+        assert_eq!(written.expect_err("refused").kind(), ErrorKind::Malformed);
+        assert_eq!(directory.read(), "DB.port: 2\n");
+    }
 }
 
 #[tokio::test]

@@ -77,7 +77,7 @@ impl Assignment {
             let why = || format!("the list {list} is not stored, and its default is never saved: set the whole list");
             after.insert(&list, items.ok_or_else(why).map_err(invalid)?.1.clone(), names).map_err(invalid)?;
         }
-        let parts = Parts::of(&after, &path, &settings.lowest_layer().raw(), names);
+        let parts = Parts::of(&after, &path, self.value.as_ref(), &settings.lowest_layer().raw(), names);
         let own_value = parts.replace(&mut after, self.value.clone());
         let requested = path;
         let path = spelled_as_in(&after, &requested, names);

@@ -2,10 +2,10 @@
 //!
 //! `set` and `unset` of the section must change them too, or they would override the result.
 
-use super::merge::merge;
+use super::merge::{merge, with_key_spelling_of};
 use crate::config::declared_names::Names;
 use crate::config::letter_case::Matching;
-use crate::config::path::{KeyIndex, Node, Path};
+use crate::config::path::{KeyIndex, Node, Path, value_at};
 use crate::config::raw_value::{Entries, RawMap, RawValue};
 
 /// An entry of a document whose keys have all the names of a section's path, but divided in another way.
@@ -23,8 +23,14 @@ pub(super) struct Parts {
 }
 
 impl Parts {
-    /// `lowest` is the layer that `document` is merged on.
-    pub(super) fn of(document: &RawMap, section: &Path, lowest: &RawMap, names: &Names) -> Self {
+    /// `new` is the value that the section gets, and `lowest` the layer that `document` is merged on.
+    pub(super) fn of(
+        document: &RawMap,
+        section: &Path,
+        new: Option<&RawValue>,
+        lowest: &RawMap,
+        names: &Names,
+    ) -> Self {
         let mut parts = Vec::new();
         add_candidates(&document.entries, &[], &section.flat().split('.').collect::<Vec<_>>(), &mut parts);
         let own_keys = section.find(&document.entries, names).map(|(keys, _)| keys);
@@ -34,9 +40,14 @@ impl Parts {
             let merged = merge([lowest, document], names);
             let index = KeyIndex::new();
             let merged_keys = |path: &Path| path.find_with(&merged.entries, names, &index).map(|(keys, _)| keys);
-            let section = merged_keys(section);
-            let is_inside = |keys: Vec<String>| section.as_ref().is_some_and(|section| keys.starts_with(section));
-            parts.retain(|part| merged_keys(&Path::of(&part.keys)).is_some_and(is_inside));
+            let section_keys = merged_keys(section);
+            // If the defaults have the name `db.port`, the new section `db` sets that one.
+            let written = with_key_spelling_of(&document_with(section, new), lowest, names);
+            let is_part = |keys: Vec<String>| {
+                section_keys.as_ref().is_some_and(|section| keys.starts_with(section))
+                    || value_at(&written.entries, &keys).is_some()
+            };
+            parts.retain(|part| merged_keys(&Path::of(&part.keys)).is_some_and(is_part));
         }
         Self { parts, names: names.below(&[section.flat()]) }
     }
@@ -62,6 +73,16 @@ impl Parts {
         }
         new
     }
+}
+
+/// A document that has only this value.
+fn document_with(path: &Path, value: Option<&RawValue>) -> RawMap {
+    let mut document = RawMap::default();
+    if let Some(value) = value {
+        // Only a path into a list is refused, and the keys in a list are no paths.
+        let _ = document.insert(path, value.clone(), Matching::Case);
+    }
+    document
 }
 
 /// Adds the entries of the map at `above` whose names begin with `path`.
