@@ -35,6 +35,10 @@ async fn a_leader_leads_again_after_its_password_was_wrong_for_a_while() {
     root.user_change_password(auth.user.as_str(), auth.password.as_str()).await.unwrap();
     assert_eq!(job.stderr_line().await, "gocore-etcd: me is a candidate for boss again\n");
     assert_eq!(job.line().await, "started");
+
+    drop(server);
+    let loss = job.stderr_line_with("was lost").await;
+    assert!(!loss.contains("password"), "the password is not blamed for a later outage: {loss}");
 }
 
 /// Its first campaign is the one that fails, as at a refusal at the start.

@@ -16,3 +16,8 @@ pub fn with_connect_limit(mut config: ClientConfig, limit: Duration) -> ClientCo
     config.connect_limit = limit;
     config
 }
+
+/// Whether etcd still refuses the user, which [`with_known_cause`] does not tell.
+pub fn is_user_refused(client: &Client) -> bool {
+    client.kv_client().transport().is_user_refused()
+}
