@@ -151,9 +151,8 @@ public:
                                                timeout.for_request(), callback..., detail::ErrorOut(error));
         });
     }
-    /// Executes a transaction. Conditions that do not hold are not an error: TxnResult::succeeded is then false. But if
-    /// guards (conditions that a lock or leadership is still held) are the only conditions and there are no operations
-    /// for `otherwise`, a guard that does not hold is the error LOST.
+    /// Executes a transaction. Conditions that do not hold are not an error: TxnResult::succeeded is then false. A guard
+    /// that does not hold is the error LOST, in the cases that Txn::guarded_by describes.
     TxnResult commit(const Txn &txn, Timeout timeout, Error &error) const noexcept
     {
         using Result = detail::Handle<gocore_etcd_txn_result, gocore_etcd_txn_result_free>;

@@ -71,7 +71,8 @@ public:
     ///
     /// After a loss, the operations of then() never run. If there are other conditions and otherwise() writes, nothing
     /// runs, and the commit fails with GOCORE_ETCD_STATUS_LOST. If guards are the only conditions, otherwise() is your
-    /// answer to a loss, and runs. The section "Guards" of gocore_etcd.h has all cases.
+    /// answer to a loss, and runs; without it, the commit fails in the same way. The section "Guards" of gocore_etcd.h
+    /// has all cases.
     Txn &guarded_by(const Lock &lock)
     {
         guard_ = lock.get();
