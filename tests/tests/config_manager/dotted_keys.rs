@@ -44,6 +44,7 @@ async fn an_unset_of_a_section_removes_its_keys_with_dots() {
     for (before, path, after) in [
         ("db.port: 2\ndb.pool.min: 2\nother: 1\n", "db", "other: 1\n"),
         ("db.port: 2\ndb: {host: a}\nother: 1\n", "db", "other: 1\n"),
+        ("db.pool: {min: 2}\nother: 1\n", "db", "other: 1\n"),
         ("db.port: 2\ndb.pool.min: 2\n", "db.pool", "db.port: 2\n"),
         ("levels: {org: a, org.web: a}\n", "levels.org", "levels: {org.web: a}\n"),
     ] {
@@ -61,4 +62,27 @@ async fn a_section_for_keys_with_dots_is_validated_even_if_a_higher_layer_hides_
     let error = manager.set("server", json!({"port": 0})).await.expect_err("refused");
     assert_eq!(error.kind(), ErrorKind::InvalidArgument);
     assert_eq!(directory.read(), "server.port: 2\n");
+}
+
+#[tokio::test]
+async fn a_write_of_a_section_refuses_to_remove_a_map_that_may_be_an_entry_of_its_own() {
+    let before = "loggers:\n  django: {level: INFO}\n  django.request: {level: ERROR}\n";
+    let directory = Directory::with(before);
+    let open = |loggers| Manager::new("app", json!({"loggers": loggers})).path(directory.path());
+    let manager = open(json!({"django": {"level": ""}}));
+    let set = manager.set("loggers.django", json!({"level": "DEBUG"})).await;
+    for error in [set, manager.unset("loggers.django").await].map(|result| result.expect_err("refused")) {
+        assert_eq!(error.kind(), ErrorKind::InvalidArgument);
+        assert!(error.to_string().contains(r"loggers.django\.request"), "{error}");
+    }
+    assert_eq!(directory.read(), before);
+
+    // What the error advises.
+    manager.set("loggers.django.level", "WARNING").await.expect("a single value");
+    let knows_both = open(json!({"django": {"level": ""}, "django.request": {"level": ""}}));
+    knows_both.set("loggers.django", json!({"level": "DEBUG"})).await.expect("it is an entry of its own");
+    assert_eq!(directory.read(), before.replace("INFO", "DEBUG"));
+    manager.unset(r"loggers.django\.request").await.expect("unset");
+    manager.set("loggers.django", json!({"level": "INFO"})).await.expect("no other part is left");
+    assert_eq!(directory.read(), "loggers:\n  django: {level: INFO}\n");
 }

@@ -78,7 +78,7 @@ impl Assignment {
             after.insert(&list, items.ok_or_else(why).map_err(invalid)?.1.clone(), names).map_err(invalid)?;
         }
         let parts = Parts::of(&after, &path, self.value.as_ref(), &settings.lowest_layer().raw(), names);
-        let own_value = parts.replace(&mut after, self.value.clone());
+        let own_value = parts.replace(&mut after, self.value.clone()).map_err(invalid)?;
         let requested = path;
         let path = spelled_as_in(&after, &requested, names);
         match own_value {

@@ -3,6 +3,7 @@
 //! `set` and `unset` of the section must change them too, or they would override the result.
 
 use super::merge::{merge, with_key_spelling_of};
+use super::similar_names::without_secrets;
 use crate::config::declared_names::Names;
 use crate::config::letter_case::Matching;
 use crate::config::path::{KeyIndex, Node, Path, value_at};
@@ -13,6 +14,9 @@ struct Part {
     keys: Vec<String>,
     /// The names that follow those of the section.
     rest: Path,
+    /// Whether it is a map that the lowest layer lacks. Its key may then be meant as a name of its own, as that of
+    /// `django.request: {level: ERROR}` is beside `django`.
+    is_ambiguous: bool,
 }
 
 /// The parts of one section that a document has outside the section's own entry.
@@ -47,7 +51,11 @@ impl Parts {
                 section_keys.as_ref().is_some_and(|section| keys.starts_with(section))
                     || value_at(&written.entries, &keys).is_some()
             };
-            parts.retain(|part| merged_keys(&Path::of(&part.keys)).is_some_and(is_part));
+            parts.retain_mut(|part| {
+                let Some(keys) = merged_keys(&Path::of(&part.keys)) else { return false };
+                part.is_ambiguous &= value_at(&lowest.entries, &keys).is_none();
+                is_part(keys)
+            });
         }
         Self { parts, names: names.below(&[section.flat()]) }
     }
@@ -58,8 +66,11 @@ impl Parts {
 
     /// Gives each part its value in `new`, the new section, and removes the parts that `new` lacks. Returns what is left
     /// of `new` for the section's own entry. None if the parts have taken all of it.
-    pub(super) fn replace(&self, document: &mut RawMap, mut new: Option<RawValue>) -> Option<RawValue> {
-        for Part { keys, rest } in &self.parts {
+    ///
+    /// # Errors
+    /// If it would remove a part that may be meant as an entry of its own.
+    pub(super) fn replace(&self, document: &mut RawMap, mut new: Option<RawValue>) -> Result<Option<RawValue>, String> {
+        for Part { keys, rest, is_ambiguous } in &self.parts {
             let mut value = None;
             if let Some(RawValue::Map(section)) = &mut new
                 && let Some((found, _)) = rest.find(&section.entries, &self.names)
@@ -69,9 +80,16 @@ impl Parts {
                     new = None;
                 }
             }
+            if value.is_none() && *is_ambiguous {
+                return Err(format!(
+                    "this would remove {}, which is read as a part of the section: change single values instead, unset \
+                     that key first, or add it to the defaults if it is an entry of its own",
+                    without_secrets(&keys.iter().map(String::as_str).collect::<Vec<_>>())
+                ));
+            }
             document.replace_entry(keys, value);
         }
-        new
+        Ok(new)
     }
 }
 
@@ -97,7 +115,10 @@ fn add_candidates(entries: &Entries, above: &[String], path: &[&str], parts: &mu
             (None, Some(below)) => add_candidates(below, &keys, &path[names.len()..], parts),
             // A plain value with the section's own path is no part of it.
             (None | Some([]), None) => {}
-            (Some(rest), _) => parts.push(Part { keys, rest: Path::of(rest.iter().copied()) }),
+            (Some(rest), below) => {
+                let is_ambiguous = below.is_some() && !rest.is_empty();
+                parts.push(Part { keys, rest: Path::of(rest.iter().copied()), is_ambiguous });
+            }
         }
     }
 }
