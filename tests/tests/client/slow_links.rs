@@ -167,6 +167,33 @@ async fn a_view_is_behind_for_as_long_as_its_only_path_loses_large_packets() {
     eventually(LONG_TIMEOUT, "the view is current", async || view.age().is_zero().then_some(())).await;
 }
 
+/// The gRPC proxy resets a connection whose data is not acknowledged, before the client checks its stream.
+#[tokio::test]
+async fn a_view_is_behind_if_the_grpc_proxy_keeps_resetting_its_stalled_connection() {
+    let server = Server::plain().await;
+    let grpc_proxy = GrpcProxy::start(&server).await;
+    let narrow = Proxy::start(grpc_proxy.address());
+    let log = Log::capture("gocore_etcd_core=info");
+    let client = client([narrow.endpoint()]).await;
+    let view = live_view(&client).await;
+    narrow.spare_small_packets();
+    narrow.hold_responses();
+    client_of(&server).await.kv().put("/flags/large", vec![0; 3000]).await.expect("put");
+    for _ in 0..3 {
+        // The length of the stall.
+        tokio::time::sleep(Duration::from_secs(5)).await;
+        let resumed = log.lines(&["watches resumed"]).len();
+        narrow.drop_connections();
+        let has_resumed = async || (log.lines(&["watches resumed"]).len() > resumed).then_some(());
+        eventually(LONG_TIMEOUT, "a new stream confirms the watch", has_resumed).await;
+    }
+    assert!(view.age() >= Duration::from_secs(5), "{:?}", view.age());
+    assert_eq!(client.status().watches[0].state, "behind");
+    narrow.end_fault();
+    until_it_has(&view, 2).await;
+    eventually(LONG_TIMEOUT, "the view is current", async || view.age().is_zero().then_some(())).await;
+}
+
 #[tokio::test]
 async fn a_snapshot_on_a_path_that_loses_large_packets_causes_one_warning() {
     const WARNING: [&str; 3] = ["WARN", "no attempt at this request", "/routes/"];
