@@ -4,7 +4,7 @@
 
 #[path = "../bench/src/options.rs"]
 mod options;
-#[path = "../bench/src/go/rows.rs"]
+#[path = "../bench/src/rows.rs"]
 mod rows;
 
 pub(crate) use options::Options;

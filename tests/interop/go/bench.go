@@ -119,10 +119,10 @@ func (b *bench) measure(ctx context.Context, operation string, count int) []int6
 	case "fleet":
 		for n := range count {
 			program := bench{client: mustValue(etcd.New(ctx, b.options))}
-			program.register(ctx, "fleet", n)
-			mustValue(program.client.Lock(ctx, strconv.Itoa(n), 2*serviceTTL))
-			mustValue(program.client.WatchService(ctx, "other", func(etcd.ServiceEvent) {}))
+			program.joinFleet(ctx, n)
 		}
+	case "join_fleet":
+		b.joinFleet(ctx, count)
 	case "register_all":
 		return timeCalls(1, func() { b.registerAll(ctx, count) })
 	case "deregister_all":
@@ -170,6 +170,13 @@ func (b *bench) register(ctx context.Context, name string, n int) *etcd.Registra
 		Name: name, ID: strconv.Itoa(n), Address: fmt.Sprintf("10.0.0.5:%d", n), Metadata: map[string]string{"zone": "a"},
 	}
 	return mustValue(b.client.Register(ctx, instance, serviceTTL))
+}
+
+// joinFleet makes the client the program number n of a fleet.
+func (b *bench) joinFleet(ctx context.Context, n int) {
+	b.register(ctx, "fleet", n)
+	mustValue(b.client.Lock(ctx, strconv.Itoa(n), 2*serviceTTL))
+	mustValue(b.client.WatchService(ctx, "other", func(etcd.ServiceEvent) {}))
 }
 
 func (b *bench) registerAll(ctx context.Context, count int) {

@@ -50,7 +50,7 @@ impl Package {
     }
 }
 
-fn directory() -> PathBuf {
+pub(crate) fn directory() -> PathBuf {
     gocore_etcd_release::paths::target().join("bench")
 }
 
@@ -58,15 +58,29 @@ fn worker_source(name: &str) -> PathBuf {
     workspace().join("xtask/bench/clients").join(name)
 }
 
+pub(crate) fn cpp_source(name: &str) -> PathBuf {
+    worker_source(&format!("cpp/{name}.cpp"))
+}
+
 /// The benchmark process in C with this name. It is linked with `shared`, or else with the optimised library.
 pub(crate) fn c(name: &str, shared: Option<&Path>) -> Result<PathBuf> {
+    compile(&worker_source(&format!("{name}.c")), name, shared)
+}
+
+/// The same as [`c`], for a process that uses our C++ classes.
+pub(crate) fn cpp(name: &str, shared: Option<&Path>) -> Result<PathBuf> {
+    compile(&cpp_source(name), name, shared)
+}
+
+fn compile(source: &Path, name: &str, shared: Option<&Path>) -> Result<PathBuf> {
     let shared = match shared {
         Some(path) => path.canonicalize().with_context(|| path.display().to_string())?,
         None => library::build(dist::PROFILE)?.shared,
     };
     let program = directory().join(name);
-    let library = Library::linked(&shared, &directory().join("lib"))?;
-    library.compile(&worker_source(&format!("{name}.c")), &program, &["-O2"])?;
+    // Each program has its own links, because programs for different builds of the library may run at the same time.
+    let library = Library::linked(&shared, &directory().join("lib").join(name))?;
+    library.compile(source, &program, &["-O2"])?;
     Ok(program)
 }
 

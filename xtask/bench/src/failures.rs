@@ -11,19 +11,30 @@ mod program;
 mod situations;
 mod table;
 
+use std::path::Path;
+
 use anyhow::{Context, Result, bail};
 use futures_util::future::join_all;
 use gocore_etcd_tests::Etcd;
 
+use super::cpp_peer::{self, CppPeer};
 use super::options::FailureOptions;
-use libraries::{COLUMNS, Installed};
+use libraries::Installed;
 use situations::SITUATIONS;
 use table::{Observation, Outcome};
 
-pub(crate) async fn run(options: &FailureOptions) -> Result<()> {
+pub(crate) async fn run(options: &FailureOptions, cpp_peer: Option<&Path>) -> Result<()> {
+    let cpp_peer = cpp_peer.map(CppPeer::find).transpose()?;
+    let about_cpp_peer = match &cpp_peer {
+        Some(peer) => format!("{} {}", cpp_peer::NAME, peer.version),
+        None => cpp_peer::LEFT_OUT.to_owned(),
+    };
+    eprintln!("{about_cpp_peer}");
     let etcd = Etcd::locate()?;
-    let installed: Vec<_> = COLUMNS.into_iter().flatten().map(Installed::of).collect::<Result<_>>()?;
-    let mut table = table::head();
+    let columns = libraries::columns(cpp_peer.is_some());
+    let install = |library| Installed::of(library, cpp_peer.as_ref());
+    let installed: Vec<_> = columns.iter().copied().flatten().map(install).collect::<Result<_>>()?;
+    let mut table = table::head(&columns);
     let mut all_were_run = true;
     for situation in SITUATIONS {
         eprintln!("{} ...", situation.title);
@@ -40,11 +51,11 @@ pub(crate) async fn run(options: &FailureOptions) -> Result<()> {
                 observations.push(Observation { library: library.name(), outcome });
             }
         }
-        table += &table::row(situation.title, &observations);
+        table += &table::row(&columns, situation.title, &observations);
     }
     // At the end, so that the programs' logs do not stand between the rows.
     println!("\ngocore_etcd {}, {etcd}; runs of each situation: {}", env!("CARGO_PKG_VERSION"), options.runs);
-    print!("\n{table}");
+    print!("{about_cpp_peer}\n\n{table}");
     if !all_were_run {
         bail!("a situation could not be set up for a library");
     }

@@ -1,21 +1,17 @@
 //! `cargo xtask bench --go`: compares this library with the Go package `go-core/etcd`, in turns, on one cluster.
 //!
 //! - [`deployment`]: the cluster, and how the processes reach it
-//! - [`rows`]: the measured operations, how often each runs, and our targets
 //! - [`ours`]: the process that uses this library; `tests/interop/go/bench.go` is the one that uses the Go package,
 //!   and `clients/worker.c` the one that uses the C library
 //! - [`fleet`]: what many programs cost etcd, when they are idle and when it restarts
 //! - [`pauses`]: the round trips of a program that calls etcd now and then
-//! - [`process`]: the processor time and memory of the two processes
-//! - [`table`]: formats the results for a terminal and for `docs/performance.md`
+//! - [`uptime`]: gives each program of a fleet the clock of another machine
 
 mod deployment;
 mod fleet;
 mod ours;
 mod pauses;
-mod process;
-pub(crate) mod rows;
-mod table;
+mod uptime;
 
 use std::env;
 use std::path::{Path, PathBuf};
@@ -27,13 +23,13 @@ use etcd_client::{Client as PlainClient, Txn, TxnOp};
 use gocore_etcd_tests::{Etcd, go};
 use tokio::task::JoinSet;
 
-use super::build;
-use super::options::GoOptions;
+use super::options::{GoOptions, TurnOptions};
+use super::rows::{Kind, ROWS, Row, registration_rounds};
+use super::table::{Line, Table};
 use super::work::VALUE;
 use super::worker::Worker;
-use deployment::Deployment;
-use rows::{Kind, ROWS, Row, registration_rounds};
-use table::{Line, Table};
+use super::{build, process};
+use deployment::{Deployment, Security};
 
 /// The prefixes of our side and of Go's. The rows in C have their own, so that no other watch gets their events.
 const PREFIXES: [&str; 2] = ["/ours", "/go"];
@@ -46,27 +42,22 @@ const SETTLE_TIME: Duration = Duration::from_secs(5);
 /// How long to measure. It covers two renewals of each registration.
 const MEASURE_TIME: Duration = Duration::from_secs(10);
 
-impl GoOptions {
-    fn selects(&self, row: &Row) -> bool {
-        self.rows.is_empty() || self.rows.iter().any(|name| name == row.name)
-    }
-}
-
 /// Runs this process as the one that uses our library.
 pub(crate) async fn run_worker(prefix: &str, endpoints: &str) -> Result<()> {
     ours::run(deployment::client_config(endpoints)?.prefix(prefix)).await
 }
 
 /// `library` replaces the C library that this would build.
-pub(crate) async fn run(options: &GoOptions, library: Option<&Path>) -> Result<()> {
+pub(crate) async fn run(options: &GoOptions, turns: &TurnOptions, library: Option<&Path>) -> Result<()> {
+    let rows = turns.select(ROWS, |row| row.name)?;
     if let Some(why) = gocore_etcd_tests::needs::Need::Go.missing() {
         bail!(why);
     }
     let etcd = Etcd::locate()?;
     let go_program = go::agent()?;
-    let rows: Vec<_> = ROWS.iter().filter(|row| options.selects(row)).collect();
     let c = rows.iter().any(|row| row.is_in_c()).then(|| build::c("worker", library)).transpose()?;
-    let deployment = Deployment::start(options).await;
+    let security = if options.tls { Security::TlsAndPassword } else { Security::None };
+    let deployment = Deployment::start(options.members.into(), security).await;
     let plain = deployment.plain_client().await;
 
     for (prefixes, instances) in [(PREFIXES, 10_000), (PREFIXES_IN_C, 0)] {
@@ -75,7 +66,7 @@ pub(crate) async fn run(options: &GoOptions, library: Option<&Path>) -> Result<(
         }
     }
     let programs = Programs { ours: env::current_exe()?, c, go: go_program, deployment };
-    let table = Table::new(etcd, options);
+    let table = Table::beside_go(etcd, turns, options);
     // Each row is printed when it is ready, so that a failure loses no other row.
     print!("{}", table.head());
     let mut workers = programs.start()?;
@@ -83,7 +74,7 @@ pub(crate) async fn run(options: &GoOptions, library: Option<&Path>) -> Result<(
     for row in rows {
         eprintln!("{} ...", row.name);
         let mut in_c = programs.c.as_deref().filter(|_| row.is_in_c()).map(|c| programs.start_in_c(c)).transpose()?;
-        match Box::pin(measure(row, options.rounds, &programs, in_c.as_mut().unwrap_or(&mut workers), &plain)).await {
+        match Box::pin(measure(row, turns.rounds, &programs, in_c.as_mut().unwrap_or(&mut workers), &plain)).await {
             Ok((lines, remarks)) => print!("{}", table.row(&lines, &remarks)),
             Err(why) => {
                 print!("{}", table.failed(row, &format!("{why:#}")));

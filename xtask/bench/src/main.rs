@@ -10,19 +10,27 @@
 //! - [`surfaces`]: the same operations through the C and Python interfaces, and through other Python packages
 //! - [`worker`], [`build`]: the processes that run these operations
 //! - [`go`]: the comparison with the Go package go-core/etcd, for `--go`
+//! - [`cpp`], [`cpp_peer`]: the comparison with etcd-cpp-apiv3, for `--cpp-peer`
+//! - [`rows`], [`table`]: the operations of these two comparisons, and their table for `docs/performance.md`
+//! - [`process`]: the processor time and memory of a process
 //! - [`failures`]: what this library and others do when something fails, for `--failures`
 //! - [`report`]: the tables with their targets, and the JSON output
 
 mod build;
+mod cpp;
+mod cpp_peer;
 mod failures;
 mod go;
 mod hand_over;
 mod measure;
 mod options;
+mod process;
 mod report;
 mod rolling;
+mod rows;
 mod scaling;
 mod surfaces;
+mod table;
 mod work;
 mod worker;
 
@@ -37,7 +45,6 @@ use gocore_etcd_core::{Client, ClientConfig};
 use gocore_etcd_tests::{Etcd, Server, ServerOptions};
 use tokio::runtime::{Builder, Runtime};
 
-use go::rows;
 use measure::{Samples, Work, alternate};
 use options::Options;
 use report::{Report, Row, Target};
@@ -59,12 +66,16 @@ fn run(options: &Options) -> Result<()> {
         return runtime.block_on(go::run_worker(prefix, endpoints));
     }
     if options.compares_with_go {
-        return runtime()?.block_on(go::run(&options.go, options.library.as_deref()));
+        return runtime()?.block_on(go::run(&options.go, &options.turns, options.library.as_deref()));
     }
     if options.failures.is_selected {
-        return runtime()?.block_on(failures::run(&options.failures));
+        return runtime()?.block_on(failures::run(&options.failures, options.cpp_peer.as_deref()));
+    }
+    if let Some(peer) = &options.cpp_peer {
+        return runtime()?.block_on(cpp::run(&options.turns, peer, options.library.as_deref()));
     }
     let etcd = Etcd::locate()?;
+    eprintln!("{}", cpp_peer::LEFT_OUT);
     let report = runtime()?.block_on(measure_all(etcd, options))?;
     print!("{report}");
     match &options.json {

@@ -2,14 +2,26 @@
 
 use std::path::PathBuf;
 
-use super::rows::ROWS;
+use anyhow::{Result, bail};
 
-const SPEED_OPTIONS: [&str; 9] =
-    ["seconds", "json", "core_only", "surfaces_only", "rolling_only", "tables", "library", "go", "go_options"];
+use super::rows::{CPP_ROWS, ROWS};
+
+const SPEED_OPTIONS: [&str; 10] = [
+    "seconds",
+    "json",
+    "core_only",
+    "surfaces_only",
+    "rolling_only",
+    "tables",
+    "library",
+    "go",
+    "go_options",
+    "turn_options",
+];
 
 /// Measures how long operations take, also with plain etcd-client and other packages.
 #[derive(clap::Parser)]
-#[command(bin_name = "cargo xtask bench")]
+#[command(bin_name = "cargo xtask bench", group = clap::ArgGroup::new("in_turns").args(["go", "cpp_peer"]))]
 pub(crate) struct Options {
     /// How long each row is measured, all sides together
     #[arg(long, default_value_t = 8, value_parser = clap::value_parser!(u64).range(1..=3600))]
@@ -29,12 +41,17 @@ pub(crate) struct Options {
     /// With --surfaces: only these tables
     #[arg(long, value_delimiter = ',', requires = "surfaces_only", value_parser = ["get", "gets", "lock", "pick", "event", "snapshot"])]
     pub(crate) tables: Vec<String>,
-    /// Measure C with this libgocore_etcd.so, instead of building one
+    /// Measure C and C++ with this libgocore_etcd.so, instead of building one
     #[arg(long, value_name = "FILE")]
     pub(crate) library: Option<PathBuf>,
     /// Run only the comparison with the Go package, in turns on one cluster
     #[arg(long = "go", id = "go", conflicts_with_all = ["seconds", "json", "core_only", "surfaces_only"])]
     pub(crate) compares_with_go: bool,
+    /// Run only the comparison with the copy of etcd-cpp-apiv3 that is installed there. With --failures: include it
+    #[arg(long, value_name = "PREFIX", conflicts_with_all = ["seconds", "json", "core_only", "surfaces_only", "rolling_only", "go_options"])]
+    pub(crate) cpp_peer: Option<PathBuf>,
+    #[command(flatten)]
+    pub(crate) turns: TurnOptions,
     #[command(flatten)]
     pub(crate) go: GoOptions,
     #[command(flatten)]
@@ -45,23 +62,47 @@ pub(crate) struct Options {
 }
 
 #[derive(clap::Args)]
-#[group(id = "go_options", requires = "go", multiple = true)]
-pub(crate) struct GoOptions {
-    /// With --go: of how many rounds the median is taken
+#[group(id = "turn_options", requires = "in_turns", multiple = true)]
+pub(crate) struct TurnOptions {
+    /// With --go or --cpp-peer: of how many rounds the median is taken
     #[arg(long, default_value_t = 9, value_parser = clap::builder::RangedU64ValueParser::<usize>::new().range(1..=1000))]
     pub(crate) rounds: usize,
-    /// With --go: only these rows
-    #[arg(long, value_delimiter = ',', value_parser = clap::builder::PossibleValuesParser::new(ROWS.iter().map(|row| row.name)))]
+    /// With --go or --cpp-peer: only these rows
+    #[arg(long, value_delimiter = ',', value_parser = clap::builder::PossibleValuesParser::new(row_names()))]
     pub(crate) rows: Vec<String>,
+    /// With --go or --cpp-peer: print the table of docs/performance.md
+    #[arg(long)]
+    pub(crate) markdown: bool,
+}
+
+impl TurnOptions {
+    /// The selected rows of one comparison. Fails if `--rows` names one that only the other comparison has.
+    pub(crate) fn select<Row>(&self, all: &'static [Row], name: fn(&Row) -> &str) -> Result<Vec<&'static Row>> {
+        if let Some(unknown) = self.rows.iter().find(|wanted| !all.iter().any(|row| name(row) == *wanted)) {
+            bail!("--rows: this comparison has no row {unknown}");
+        }
+        Ok(all
+            .iter()
+            .filter(|row| self.rows.is_empty() || self.rows.iter().any(|wanted| wanted == name(row)))
+            .collect())
+    }
+}
+
+/// The rows of both comparisons.
+fn row_names() -> Vec<&'static str> {
+    let only_in_cpp = CPP_ROWS.iter().map(|row| row.name).filter(|name| ROWS.iter().all(|row| row.name != *name));
+    ROWS.iter().map(|row| row.name).chain(only_in_cpp).collect()
+}
+
+#[derive(clap::Args)]
+#[group(id = "go_options", requires = "go", multiple = true)]
+pub(crate) struct GoOptions {
     /// With --go: connect with TLS, as a user with a password
     #[arg(long)]
     pub(crate) tls: bool,
     /// With --go: how many members the cluster has. Each client gets all their endpoints
     #[arg(long, default_value_t = 1, value_parser = clap::value_parser!(u8).range(1..=7))]
     pub(crate) members: u8,
-    /// With --go: print the table of docs/performance.md
-    #[arg(long)]
-    pub(crate) markdown: bool,
 }
 
 #[derive(clap::Args)]

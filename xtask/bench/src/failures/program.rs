@@ -1,4 +1,5 @@
-//! A process that uses one library: `clients/failures.py`, or `tests/interop/go/failures.go`.
+//! A process that uses one library: `clients/failures.py`, `clients/cpp/failures_*.cpp`, or
+//! `tests/interop/go/failures.go`.
 //!
 //! Its last argument has the [`Settings`] as JSON. It reads commands such as `{"do":"lock"}`, and answers each with the
 //! event `done`, `failed` or `unsupported`. Other events come at any time.

@@ -43,7 +43,7 @@ pub(super) const SITUATIONS: [Situation; 12] = [
     Situation { title: "The holder is cut off from etcd", run: |library| Box::pin(holder_cut_off(library)) },
     Situation { title: "An operator deletes the lock's key", run: |library| Box::pin(key_deleted(library)) },
     Situation {
-        title: "A `with` block (Go: `Lock`) meets a lock that stays held",
+        title: "A `with` block (C++: `lock`, Go: `Lock`) meets a lock that stays held",
         run: |library| Box::pin(lock_is_taken(library)),
     },
     Situation { title: "etcd restarts during a watch", run: |library| Box::pin(watch(library, Outage::Restart)) },

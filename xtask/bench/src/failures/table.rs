@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use super::libraries::{COLUMNS, Library};
+use super::libraries::{Column, Library};
 
 /// What a library did in one run of a situation.
 #[derive(Debug)]
@@ -29,17 +29,18 @@ pub(super) struct Observation {
     pub(super) outcome: Outcome,
 }
 
-pub(super) fn head() -> String {
-    let titles = COLUMNS.map(|column| column.iter().map(Library::name).collect::<Vec<_>>().join(", "));
+pub(super) fn head(columns: &[Column]) -> String {
+    let title = |column: &Column| column.iter().map(Library::name).collect::<Vec<_>>().join(", ");
+    let titles: Vec<_> = columns.iter().map(title).collect();
     format!("| situation | {} |\n|---|{}\n", titles.join(" | "), "---|".repeat(titles.len()))
 }
 
-pub(super) fn row(title: &str, observations: &[Observation]) -> String {
-    let cells = COLUMNS.map(|column| {
+pub(super) fn row(columns: &[Column], title: &str, observations: &[Observation]) -> String {
+    let cells = columns.iter().map(|column| {
         let is_in_column = |seen: &&Observation| column.iter().any(|library| library.name() == seen.library);
         cell(&observations.iter().filter(is_in_column).collect::<Vec<_>>())
     });
-    format!("| {title} | {} |\n", cells.join(" | "))
+    format!("| {title} | {} |\n", cells.collect::<Vec<_>>().join(" | "))
 }
 
 /// Tells each outcome once, with the range of its times. If the outcomes differ, it tells whose they are, and in how many

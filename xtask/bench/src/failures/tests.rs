@@ -3,7 +3,7 @@ use std::time::Duration;
 
 use gocore_etcd_release::paths::workspace;
 
-use super::libraries::{COLUMNS, Installed, Library};
+use super::libraries::{COLUMNS, Installed, Library, columns};
 use super::situations::SITUATIONS;
 use super::table::{self, Observation, Outcome};
 
@@ -26,7 +26,7 @@ fn a_row_shows_each_outcome_with_its_libraries_runs_and_times() {
         seen("etcd-client-py", "fails after {}", 1990),
     ];
     assert_eq!(
-        table::row("x", &observations),
+        table::row(&columns(false), "x", &observations),
         "| x | early by 0.12–0.30 s | in 1 of 2 runs: late by 2.0 s; in 1 of 2 runs: early by 0.01 s \
          | etcd3, aetcd in 1 of 2 runs: fails; aetcd in 1 of 2 runs: waits | fails after 2.0 s |\n"
     );
@@ -35,7 +35,7 @@ fn a_row_shows_each_outcome_with_its_libraries_runs_and_times() {
 #[test]
 fn the_manual_has_the_situations_and_the_versions_that_are_compared() {
     let page = fs::read_to_string(workspace().join("docs/comparison.md")).unwrap();
-    let (_, rows) = page.split_once(&table::head()).expect("the head of the table");
+    let (_, rows) = page.split_once(&table::head(&COLUMNS)).expect("the head of the table");
     let titles: Vec<_> = rows.lines().map_while(|row| row.strip_prefix("| ")?.split(" | ").next()).collect();
     assert_eq!(titles, SITUATIONS.map(|situation| situation.title));
     for library in COLUMNS.into_iter().flatten() {
@@ -48,8 +48,10 @@ fn the_manual_has_the_situations_and_the_versions_that_are_compared() {
 }
 
 #[tokio::test]
-async fn our_program_catches_up_after_a_compaction() {
-    let ours = Installed::of(&Library::Ours).unwrap();
+async fn our_programs_catch_up_after_a_compaction() {
     let situation = SITUATIONS.iter().find(|situation| situation.title.contains("compacted")).unwrap();
-    assert_eq!((situation.run)(&ours).await.unwrap().text, "catches up");
+    for library in [Library::Ours, Library::OursInCpp] {
+        let ours = Installed::of(&library, None).unwrap();
+        assert_eq!((situation.run)(&ours).await.unwrap().text, "catches up", "{}", library.name());
+    }
 }

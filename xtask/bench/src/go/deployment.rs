@@ -9,15 +9,20 @@ use anyhow::Result;
 use gocore_etcd_core::{ClientConfig, TlsConfig};
 use gocore_etcd_tests::{Auth, Cluster, ClusterOptions, Pki, ServerOptions};
 
-use crate::options::GoOptions;
-
 // The processes in Go and C read these variables too. C needs all or none.
-pub(super) const CA_FILE: &str = "BENCH_CA_FILE";
+const CA_FILE: &str = "BENCH_CA_FILE";
 const USER: &str = "BENCH_USER";
 const PASSWORD: &str = "BENCH_PASSWORD";
 
 /// etcd's default.
 pub(super) const TOKEN_TTL: Duration = Duration::from_secs(300);
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Security {
+    None,
+    Tls,
+    TlsAndPassword,
+}
 
 pub(super) struct Deployment {
     cluster: Cluster,
@@ -26,19 +31,28 @@ pub(super) struct Deployment {
 
 impl Deployment {
     /// Starts the members with fsync and etcd's default timing, as users run them.
-    pub(super) async fn start(options: &GoOptions) -> Deployment {
-        let pki = options.tls.then(Pki::new);
+    pub(super) async fn start(members: usize, security: Security) -> Deployment {
+        let pki = (security != Security::None).then(Pki::new);
         let mut server = ServerOptions::new().flag("--unsafe-no-fsync=false");
         if let Some(pki) = &pki {
-            server = server.tls(pki).auth(Auth::simple(TOKEN_TTL).prefix("/"));
+            server = server.tls(pki);
         }
-        let cluster = ClusterOptions::new(options.members.into()).server(server).without_peer_proxies();
+        if security == Security::TlsAndPassword {
+            server = server.auth(Auth::simple(TOKEN_TTL).prefix("/"));
+        }
+        let cluster = ClusterOptions::new(members).server(server).without_peer_proxies();
         Deployment { cluster: Cluster::start_with(cluster).await, pki }
     }
 
     /// The endpoints of all members, with commas between them.
     pub(super) fn endpoints(&self) -> String {
         self.cluster.direct_endpoints().join(",")
+    }
+
+    /// The same, over links with this round trip.
+    pub(super) fn delayed_endpoints(&self, round_trip: Duration) -> String {
+        (0..self.cluster.size()).for_each(|member| self.cluster.proxy(member).delay(round_trip / 2));
+        self.cluster.endpoints().join(",")
     }
 
     /// A client of the leader, with all permissions.

@@ -1,15 +1,17 @@
-//! What a fleet costs etcd. Each side gets a new server of one member without TLS, and one process with a client for
-//! each program. A program has an instance, a lock and a watch.
+//! What a fleet costs etcd. Each side gets a new server of one member without TLS. A program has a client, an instance,
+//! a lock and a watch.
 
+use std::process::Command;
 use std::time::{Duration, Instant};
 
-use anyhow::Result;
+use anyhow::{Context, Result};
 use etcd_client::GetOptions;
-use gocore_etcd_tests::{Auth, Server, ServerOptions};
+use gocore_etcd_tests::{Auth, Metrics, Server, ServerOptions};
 use tokio::time::sleep;
 
 use super::deployment::{TOKEN_TTL, add_user};
-use super::{Programs, RoundSamples, process};
+use super::{Programs, RoundSamples, uptime};
+use crate::process;
 use crate::worker::Worker;
 
 const PREFIX: &str = "/fleet";
@@ -20,25 +22,70 @@ const MEASURE_TIME: Duration = Duration::from_secs(30);
 const RESTART_TIME: Duration = Duration::from_secs(60);
 const POLL_INTERVAL: Duration = Duration::from_millis(250);
 
-async fn start(programs: &Programs, side: usize, count: usize, options: ServerOptions) -> Result<(Server, Worker)> {
-    let server = Server::start(options.flag("--unsafe-no-fsync=false").default_etcd_timing()).await;
-    let (name, program, mode) = programs.of_side(side);
-    let mut command = std::process::Command::new(program);
-    add_user(command.args([mode, PREFIX, &server.endpoint()]), server.auth());
-    let mut worker = Worker::start(name, command)?;
-    worker.request("fleet", count)?;
-    sleep(SETTLE_TIME).await;
-    Ok((server, worker))
+async fn start_server(options: ServerOptions) -> Server {
+    Server::start(options.flag("--unsafe-no-fsync=false").default_etcd_timing()).await
 }
 
-/// etcd's processor time in a second, its memory, and its connections for each program.
+/// The name and the command of a process of this side.
+fn worker_command(programs: &Programs, side: usize, server: &Server) -> (&'static str, Command) {
+    let (name, program, mode) = programs.of_side(side);
+    let mut command = Command::new(program);
+    add_user(command.args([mode, PREFIX, &server.endpoint()]), server.auth());
+    (name, command)
+}
+
+/// What idle programs add to an empty etcd: processor time in a second, and memory. Then, for each program, its
+/// connections, its messages in a minute, and the renewals among these.
+///
+/// Each program is a process with its own uptime, as on a machine of its own.
 pub(super) async fn idle(programs: &Programs, side: usize, count: usize) -> Result<RoundSamples> {
-    let (server, worker) = start(programs, side, count, ServerOptions::new()).await?;
-    let before = process::cpu_time(server.pid())?;
-    sleep(MEASURE_TIME).await;
-    let cpu = (process::cpu_time(server.pid())? - before).div_duration_f64(MEASURE_TIME);
-    let connections = process::sockets(worker.id())? as f64 / count as f64;
-    Ok(vec![vec![cpu], vec![process::memory(server.pid())? as f64], vec![connections]])
+    process::raise_descriptor_limit()?;
+    let server = start_server(ServerOptions::new()).await;
+    let empty_server = start_server(ServerOptions::new()).await;
+    let mut workers = Vec::new();
+    for n in 0..count {
+        let (name, mut command) = worker_command(programs, side, &server);
+        uptime::randomize(&mut command);
+        let mut worker = Worker::start(name, command).context("a process in a user namespace and a time namespace")?;
+        worker.request("join_fleet", n)?;
+        workers.push(worker);
+    }
+    sleep(SETTLE_TIME).await;
+    let (with_fleet, empty) = tokio::try_join!(Usage::measure(&server), Usage::measure(&empty_server))?;
+    let per_program = |total: f64| total / count as f64;
+    let per_minute = |messages: f64| per_program(messages) * 60.0 / MEASURE_TIME.as_secs_f64();
+    let all = [
+        with_fleet.cores - empty.cores,
+        with_fleet.memory - empty.memory,
+        per_program(with_fleet.sockets - empty.sockets),
+        per_minute(with_fleet.metrics.sum("grpc_server_msg_received_total")),
+        per_minute(with_fleet.metrics.messages_received_on("LeaseKeepAlive") as f64),
+    ];
+    Ok(all.map(|value| vec![value]).into())
+}
+
+/// What an etcd uses during [`MEASURE_TIME`].
+struct Usage {
+    cores: f64,
+    /// In bytes, at the end.
+    memory: f64,
+    sockets: f64,
+    /// The growth of its metrics.
+    metrics: Metrics,
+}
+
+impl Usage {
+    async fn measure(server: &Server) -> Result<Usage> {
+        let metrics_before = server.metrics().await;
+        let cpu_before = process::cpu_time(server.pid())?;
+        sleep(MEASURE_TIME).await;
+        Ok(Usage {
+            cores: (process::cpu_time(server.pid())? - cpu_before).div_duration_f64(MEASURE_TIME),
+            memory: process::memory(server.pid())? as f64,
+            sockets: process::sockets(server.pid())? as f64,
+            metrics: &server.metrics().await - &metrics_before,
+        })
+    }
 }
 
 /// After a restart of etcd: the logins of each program, the expired leases, and the time until all watches, instances and
@@ -46,7 +93,12 @@ pub(super) async fn idle(programs: &Programs, side: usize, count: usize) -> Resu
 pub(super) async fn restart(programs: &Programs, side: usize, count: usize) -> Result<RoundSamples> {
     // etcd's default cost.
     let options = ServerOptions::new().auth(Auth::simple(TOKEN_TTL).prefix("/")).flag("--bcrypt-cost=10");
-    let (mut server, _worker) = start(programs, side, count, options).await?;
+    let mut server = start_server(options).await;
+    let (name, command) = worker_command(programs, side, &server);
+    // One process has the clients of all programs.
+    let mut worker = Worker::start(name, command)?;
+    worker.request("fleet", count)?;
+    sleep(SETTLE_TIME).await;
     let watchers = server.metrics().await.watchers();
     server.kill();
     server.relaunch();

@@ -127,6 +127,7 @@ impl Bench {
             "release" => time_each(1, async || anyhow::Ok(self.held.take().context("no lock")?.unlock().await?)).await,
             "deregister" => time_each(1, async || self.deregister_all().await).await,
             "fleet" => self.start_fleet(count).await,
+            "join_fleet" => self.join_fleet(client.clone(), count).await.map(|()| Vec::new()),
             "register_all" => self.register_all(count).await,
             "deregister_all" => self.deregister_all().await,
             _ => Err(anyhow!("no such operation: {operation}")),
@@ -161,17 +162,19 @@ impl Bench {
 
     /// Starts programs with a client each.
     async fn start_fleet(&mut self, count: usize) -> RoundDurations {
-        super::process::raise_descriptor_limit()?;
+        crate::process::raise_descriptor_limit()?;
         for n in 0..count {
-            let client = Client::connect(self.config.clone()).await?;
-            let instance = client.register(instance("fleet", n), SERVICE_TTL).await?;
-            self.programs.push((
-                instance,
-                client.lock(&n.to_string(), 2 * SERVICE_TTL).await?,
-                client.service_view("other")?,
-            ));
+            self.join_fleet(Client::connect(self.config.clone()).await?, n).await?;
         }
         Ok(Vec::new())
+    }
+
+    /// Makes this client the program number `n` of a fleet.
+    async fn join_fleet(&mut self, client: Client, n: usize) -> Result<()> {
+        let instance = client.register(instance("fleet", n), SERVICE_TTL).await?;
+        let lock = client.lock(&n.to_string(), 2 * SERVICE_TTL).await?;
+        self.programs.push((instance, lock, client.service_view("other")?));
+        Ok(())
     }
 
     async fn register_all(&mut self, count: usize) -> RoundDurations {

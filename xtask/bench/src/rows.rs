@@ -1,6 +1,7 @@
-//! The operations that are measured with this library and with the Go package go-core/etcd.
+//! The operations that are measured with this library and with another one in turns: with the Go package
+//! go-core/etcd, and with etcd-cpp-apiv3.
 
-/// An operation, with its lines in the table.
+/// An operation of the comparison with Go, with its lines in the table.
 pub(crate) struct Row {
     /// The name for `--rows`: the operation, after `c_` if our side is the C library.
     pub(crate) name: &'static str,
@@ -43,7 +44,7 @@ pub(crate) enum Kind {
 pub(crate) struct Metric {
     pub(crate) name: &'static str,
     pub(crate) unit: Unit,
-    /// The goals for the ratio of this library's result to Go's: of the median and of the 99th percentile.
+    /// The goals for the ratio of this library's result to the other's: of the median and of the 99th percentile.
     pub(crate) targets: [Option<f64>; 2],
 }
 
@@ -117,6 +118,8 @@ pub(crate) const ROWS: &[Row] = &[
         kind: Kind::Pauses,
         lines: &[
             Metric { name: "round trips: connect, load, register", unit: Unit::Count, targets: [None, None] },
+            Metric { name: "…, without a password", unit: Unit::Count, targets: [None, None] },
+            Metric { name: "…, with a password and three endpoints", unit: Unit::Count, targets: [None, None] },
             Metric { name: "…, `get` after 20 s", unit: Unit::Count, targets: [None, None] },
             Metric { name: "…, `lock` after 60 s + `unlock` after 20 s", unit: Unit::Count, targets: [None, None] },
             Metric { name: "…, `deregister` after 20 s", unit: Unit::Count, targets: [None, None] },
@@ -128,13 +131,11 @@ pub(crate) const ROWS: &[Row] = &[
         count: 500,
         kind: Kind::IdleFleet,
         lines: &[
-            Metric {
-                name: "500 idle programs, etcd's CPU in 1 s",
-                unit: Unit::Milliseconds,
-                targets: [Some(1.2), None],
-            },
-            Metric { name: "…, etcd's memory", unit: Unit::Megabytes, targets: [Some(1.35), None] },
+            without_target("500 idle programs, etcd's CPU in 1 s"),
+            Metric { name: "…, etcd's memory", unit: Unit::Megabytes, targets: [None, None] },
             Metric { name: "…, connections of each", unit: Unit::Count, targets: [None, None] },
+            Metric { name: "…, messages of each in a minute", unit: Unit::Count, targets: [None, None] },
+            Metric { name: "…, renewals among these", unit: Unit::Count, targets: [None, None] },
         ],
     },
     Row {
@@ -160,6 +161,39 @@ pub(crate) const ROWS: &[Row] = &[
         ],
     },
 ];
+
+/// An operation of the comparison with etcd-cpp-apiv3.
+pub(crate) struct CppRow {
+    /// The name for `--rows`, and the command for the workers unless they wait for events.
+    pub(crate) name: &'static str,
+    /// How many operations or events each round has.
+    pub(crate) count: usize,
+    /// None unless the workers wait for events.
+    pub(crate) events_per_revision: Option<usize>,
+    /// The elapsed time, and the client's processor time.
+    pub(crate) lines: [Metric; 2],
+}
+
+pub(crate) const CPP_ROWS: &[CppRow] = &[
+    cpp_calls("get", 1000, "get"),
+    cpp_calls("put", 400, "put"),
+    cpp_calls("lock", 150, "lock + unlock"),
+    cpp_calls("lock_with_lease", 150, "lock + unlock, theirs with `lock_with_lease`"),
+    cpp_calls("gets", 3200, "get, 32 threads"),
+    cpp_events("events", 1000, 1, "watch event, 1 in a revision"),
+    cpp_events("batched_events", 20_000, 100, "watch event, 100 in a revision"),
+];
+
+const CLIENT_CPU: Metric = Metric { name: "…, the client's CPU", unit: Unit::Microseconds, targets: [None, None] };
+
+const fn cpp_calls(name: &'static str, count: usize, title: &'static str) -> CppRow {
+    CppRow { name, count, events_per_revision: None, lines: [without_target(title), CLIENT_CPU] }
+}
+
+const fn cpp_events(name: &'static str, count: usize, per_revision: usize, title: &'static str) -> CppRow {
+    let time = Metric { name: title, unit: Unit::Microseconds, targets: [None, None] };
+    CppRow { name, count, events_per_revision: Some(per_revision), lines: [time, CLIENT_CPU] }
+}
 
 /// The number of rounds for registrations: a third of `rounds`, because they take long. It is rounded up to an even
 /// number, so that each library goes first equally often.

@@ -8,7 +8,7 @@ use anyhow::{Context, Result};
 
 /// The processor time that all threads of a process have used so far.
 #[cfg(target_os = "linux")]
-pub(super) fn cpu_time(id: u32) -> Result<Duration> {
+pub(crate) fn cpu_time(id: u32) -> Result<Duration> {
     let (mut clock, mut time) = (0, libc::timespec { tv_sec: 0, tv_nsec: 0 });
     // SAFETY: both calls write only to the variables that they are given.
     let read = unsafe {
@@ -23,12 +23,12 @@ pub(super) fn cpu_time(id: u32) -> Result<Duration> {
 }
 
 #[cfg(not(target_os = "linux"))]
-pub(super) fn cpu_time(id: u32) -> Result<Duration> {
+pub(crate) fn cpu_time(id: u32) -> Result<Duration> {
     anyhow::bail!("the processor time of {id}: measured on Linux only")
 }
 
 /// The resident memory of a process, in bytes.
-pub(super) fn memory(id: u32) -> Result<u64> {
+pub(crate) fn memory(id: u32) -> Result<u64> {
     let path = format!("/proc/{id}/status");
     let status = fs::read_to_string(&path).with_context(|| path.to_string())?;
     let kilobytes =
@@ -37,14 +37,14 @@ pub(super) fn memory(id: u32) -> Result<u64> {
 }
 
 /// The number of sockets that a process has open.
-pub(super) fn sockets(id: u32) -> Result<usize> {
+pub(crate) fn sockets(id: u32) -> Result<usize> {
     let path = format!("/proc/{id}/fd");
     let targets = fs::read_dir(&path).context(path)?.flatten().filter_map(|entry| fs::read_link(entry.path()).ok());
     Ok(targets.filter(|target| target.to_string_lossy().starts_with("socket:")).count())
 }
 
 /// Lets this process open as many descriptors as it may, as Go's runtime does.
-pub(super) fn raise_descriptor_limit() -> Result<()> {
+pub(crate) fn raise_descriptor_limit() -> Result<()> {
     let mut limit = libc::rlimit { rlim_cur: 0, rlim_max: 0 };
     // SAFETY: both calls use only the values that they are given.
     let is_raised = unsafe {

@@ -1,12 +1,12 @@
 use super::{Line, Table};
-use crate::go::rows::{Kind, ROWS};
+use crate::rows::{Kind, ROWS};
 
 /// The indexes of the two sides that a line compares: this library and the Go package.
 const OURS: usize = 0;
 const GO: usize = 1;
 
 fn tables() -> [Table; 2] {
-    [false, true].map(|markdown| Table { environment: "here".to_owned(), markdown })
+    [false, true].map(|markdown| Table { environment: "here".to_owned(), other: "Go", markdown })
 }
 
 #[test]
