@@ -1,8 +1,10 @@
 // The program of `cargo xtask bench --failures` for etcd-cpp-apiv3. It takes the precautions that the README of that
-// library shows: its own `KeepAlive` with a handler, a watch that is started again, and the TTL of the token.
+// library shows: its own `KeepAlive` with a handler, a watch that is started again at the next revision, and the TTL of
+// the token.
 #include "failures.hpp"
 #include "peer.hpp"
 
+#include <atomic>
 #include <memory>
 #include <thread>
 
@@ -36,20 +38,8 @@ public:
 
     void watch()
     {
-        const auto report = [](const etcd::Response &response) {
-            if (!response.is_ok())
-                emit("error", "message", response.error_message());
-            for (const etcd::Event &event : response.events())
-                emit("changed", "id", event.kv().key().substr(service.size()));
-        };
-        watcher_ = std::make_unique<etcd::Watcher>(*client_, service, report, /*recursive=*/true);
-        watcher_->Wait([this](bool is_cancelled) {
-            if (is_cancelled)
-                return;
-            while (!client_->head().is_ok())
-                std::this_thread::sleep_for(std::chrono::seconds(1));
-            watch();
-        });
+        next_revision_ = checked(client_->head()).index() + 1;
+        resume_watch();
     }
 
     void close()
@@ -59,15 +49,34 @@ public:
     }
 
 private:
+    void resume_watch()
+    {
+        const auto report = [this](const etcd::Response &response) {
+            if (!response.is_ok()) {
+                has_watch_failed_ = true;
+                emit("error", "message", response.error_message());
+            }
+            for (const etcd::Event &event : response.events()) {
+                next_revision_ = event.kv().modified_index() + 1;
+                emit("changed", "id", event.kv().key().substr(service.size()));
+            }
+        };
+        watcher_ = std::make_unique<etcd::Watcher>(*client_, service, next_revision_, report, /*recursive=*/true);
+        watcher_->Wait([this](bool is_cancelled) {
+            if (is_cancelled || has_watch_failed_)
+                return;
+            while (!client_->head().is_ok())
+                std::this_thread::sleep_for(std::chrono::seconds(1));
+            resume_watch();
+        });
+    }
+
     /// Grants a lease and keeps it alive. A failed renewal causes the event.
     int64_t keep_lease(const std::string &event)
     {
         const int64_t lease = checked(client_->leasegrant(ttl_)).value().lease();
         const auto report = [event](std::exception_ptr) { emit(event); };
         keep_alive_ = std::make_unique<etcd::KeepAlive>(*client_, report, ttl_, lease);
-        // The client's timeout does not apply to renewals.
-        if (settings_.timeout)
-            keep_alive_->set_grpc_timeout(*settings_.timeout);
         return lease;
     }
 
@@ -76,6 +85,8 @@ private:
     std::unique_ptr<etcd::SyncClient> client_;
     std::unique_ptr<etcd::KeepAlive> keep_alive_;
     std::unique_ptr<etcd::Watcher> watcher_;
+    std::atomic<int64_t> next_revision_{0};
+    std::atomic<bool> has_watch_failed_{false};
     std::string lock_key_;
 };
 

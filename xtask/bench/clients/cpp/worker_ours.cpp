@@ -13,7 +13,8 @@ public:
     }
 
     void get(const std::string &key) { check_value(client_.kv().get(key).value().value); }
-    void put(const std::string &key) { client_.kv().put(key, value); }
+    /// The put of etcd-cpp-apiv3 always returns the previous value.
+    void put(const std::string &key) { static_cast<void>(client_.kv().put_with_prev(key, value)); }
     void lock() { client_.lock("free", {lock_ttl}).unlock(); }
     /// Our locks always share a lease.
     void lock_with_lease() { lock(); }
