@@ -81,10 +81,9 @@ impl Kv {
         self.kv_client.clone().with_op("kv.list").list(range).await
     }
 
-    /// For the Python module `etcd3`, whose headers are etcd's: [`Kv::list`], with the store's current revision even if
-    /// the range names an older one.
-    #[doc(hidden)]
-    pub async fn list_with_store_revision(&self, range: Range) -> Result<Listing> {
+    /// As [`Kv::list`], with the store's current revision even if the range names an older one.
+    #[cfg(feature = "bridge")]
+    pub(crate) async fn list_with_store_revision(&self, range: Range) -> Result<Listing> {
         let (listing, store) = self.kv_client.clone().with_op("kv.list").read(range).await?;
         Ok(Listing { revision: store.revision, ..listing })
     }

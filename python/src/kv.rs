@@ -6,7 +6,7 @@ pub(crate) mod view;
 
 use std::time::Duration;
 
-use gocore_etcd_core::bridge::{Timeout, invalid, with_op_name};
+use gocore_etcd_core::bridge::{Timeout, invalid, list_with_store_revision, with_op_name};
 use gocore_etcd_core::{
     Client as CoreClient, Cmp, Compare, KeyValue, Kv, Listing, Op, OpResult, Range, Result, SortBy, Txn, TxnResult,
 };
@@ -248,7 +248,7 @@ pub(crate) fn kv_list(
     catch_errors(py, op, || {
         let range = wanted.into_range(op)?;
         let list = move |kv: Kv| async move {
-            if store_revision { kv.list_with_store_revision(range).await } else { kv.list(range).await }
+            if store_revision { list_with_store_revision(&kv, range).await } else { kv.list(range).await }
         };
         prepare(client, call, list, listing_tuple)
     })
