@@ -12,12 +12,14 @@ static bool names_failure(std::string_view message)
 
 static void test_handler(const etcd::Client &client)
 {
-    Counter thrown;
-    const auto watch = client.kv().watch("/failure-texts", [&](const etcd::WatchUpdate &) {
-        thrown.add();
-        throw std::runtime_error(TEXT);
+    Recorder<etcd::UpdateKind> kinds;
+    const auto watch = client.kv().watch("/failure-texts", [&](const etcd::WatchUpdate &update) {
+        kinds.add(update.kind());
+        if (update.kind() == etcd::UpdateKind::snapshot)
+            throw std::runtime_error(TEXT);
     });
-    thrown.wait_until(1);
+    CHECK(kinds.nth(0) == etcd::UpdateKind::snapshot);
+    CHECK(kinds.nth(1) == etcd::UpdateKind::connected);
 }
 
 static void test_validator_and_change_handler(const etcd::Client &client)
