@@ -75,13 +75,13 @@ def on_files(files: Files, config: MkDocsConfig) -> None:
 
 
 def on_page_content(html: str, page: Page, **_: object) -> str:
-    """Link the names in the reference. In the results of a search, the manual comes first."""
+    """Link the names and citations in the reference. In the results of a search, the manual comes first."""
     uri = page.file.src_uri
     if uri.startswith(links.COPIES) and uri != f"{links.COPIES}CHANGELOG.md":
         page.meta["search"] = {"exclude": True}
     elif uri.startswith(("reference/", links.COPIES)):
         page.meta["search"] = {"boost": 0.1 if "/aio" in uri else 0.2}
-    return links.link_names(github.anchor_tabs(html), uri, _references)
+    return links.link_citations(links.link_names(github.anchor_tabs(html), uri, _references), uri)
 
 
 def on_post_page(output: str, page: Page, config: MkDocsConfig) -> str:

@@ -1,4 +1,5 @@
-//! The links in the documents are valid, and no page is missing in the README, the doctests or the list of errors.
+//! The links in the documents and the citations in the references are valid, and no page is missing in the README, the
+//! doctests or the list of errors.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -79,6 +80,63 @@ fn every_link_in_the_documents_leads_somewhere() {
         }
     }
     assert!(links > 20, "{links}");
+}
+
+/// The files with this extension in a folder of the workspace, at any depth.
+fn sources(folder: &Path, extension: &str) -> Vec<PathBuf> {
+    let mut found = Vec::new();
+    for entry in fs::read_dir(root().join(folder)).expect("the folder") {
+        let path = folder.join(entry.expect("an entry").file_name());
+        if root().join(&path).is_dir() {
+            found.extend(sources(&path, extension));
+        } else if path.extension().is_some_and(|actual| actual == extension) {
+            found.push(path);
+        }
+    }
+    found
+}
+
+/// The heading and the page of each `"Heading" in docs/page.md` in the comments of a source file.
+fn citations(source: &str) -> Vec<(String, String)> {
+    let words = source.lines().flat_map(|line| line.trim_start_matches([' ', '/', '!', '*']).split_whitespace());
+    let text = words.collect::<Vec<_>>().join(" ").replace('`', "");
+    let citation = |(at, separator): (usize, &str)| {
+        let (_, heading) = text[..at].rsplit_once('"').expect("an opening quote");
+        let (page, _) = text[at + separator.len()..].split_once(".md").expect("a page");
+        (heading.to_owned(), format!("docs/{page}.md"))
+    };
+    text.match_indices("\" in docs/").map(citation).collect()
+}
+
+#[test]
+fn each_heading_that_a_reference_cites_exists() {
+    let references = [("core/src", "rs"), ("include", "h"), ("include", "hpp"), ("python/gocore_etcd", "py")];
+    for (folder, extension) in references {
+        let mut cites_ownership = false;
+        for source in sources(Path::new(folder), extension) {
+            for (heading, page) in citations(&fs::read_to_string(root().join(&source)).expect("the source")) {
+                let is_cited = |line: &str| line.starts_with('#') && line.trim_start_matches('#').trim() == heading;
+                let exists = prose(Path::new(&page)).replace('`', "").lines().any(is_cited);
+                assert!(exists, "{}: {page} has no heading \"{heading}\"", source.display());
+                cites_ownership |= heading == "One owner at a time";
+            }
+        }
+        assert!(cites_ownership, "{folder}/*.{extension} does not cite the central guarantee");
+    }
+}
+
+#[test]
+fn each_c_name_in_the_comments_of_cplusplus_exists() {
+    let words = |text: &str| -> Vec<String> {
+        let words = text.split(|c: char| !c.is_ascii_alphanumeric() && c != '_');
+        words.filter(|word| word.starts_with("gocore_etcd_")).map(str::to_owned).collect()
+    };
+    let known = words(&fs::read_to_string(root().join("include/gocore_etcd.h")).expect("the header"));
+    for header in sources(Path::new("include"), "hpp") {
+        for name in words(&fs::read_to_string(root().join(&header)).expect("the header")) {
+            assert!(known.contains(&name), "{}: {name}", header.display());
+        }
+    }
 }
 
 #[test]

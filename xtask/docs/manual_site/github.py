@@ -15,12 +15,17 @@ _LANGUAGE_SECTION = re.compile(rf"^{_LANGUAGE_HEADING}((?s:.*?))(?=^#.* \{{#.+\}
 _OTHER_LANGUAGES = re.compile(r"^## In other languages \{#(.+)\}\n((?s:.*?))^(### (?s:.*?))(?=^## |\Z)", re.MULTILINE)
 
 
+def anchor_of(heading: str) -> str:
+    """Return the anchor that GitHub gives to the first heading with this text."""
+    return re.sub(r"[^\w \-]", "", heading.lower()).replace(" ", "-")
+
+
 def convert(text: str) -> str:
     """Convert a page. Its headings get the anchors that GitHub gives them."""
     anchors: list[str] = []
 
     def heading(found: re.Match[str]) -> str:
-        anchor = plain = re.sub(r"[^\w \-]", "", found[1].lower()).replace(" ", "-")
+        anchor = plain = anchor_of(found[1])
         number = 0
         while anchor in anchors:
             number += 1

@@ -120,6 +120,12 @@ def test_links_into_the_repository_lead_to_the_reference_or_to_a_copy(write, tmp
             links.Linker(tmp_path, references).pages(["docs/page.md"])
 
 
+def test_a_heading_that_the_reference_cites_is_a_link():
+    link = '<p>See <a href="../../errors.html#one-owner-at-a-time">One owner at a time</a>.</p>'
+    for page in ["docs/errors.md", "<code>docs/errors.md</code>"]:
+        assert links.link_citations(f'<p>See "One owner\nat a time" in {page}.</p>', "reference/c/lock.md") == link
+
+
 def test_a_missing_file_or_anchor_is_a_broken_link(write, tmp_path):
     write("sub/a.html", '<a href="../b.html#here"></a><a href="../b.html#gone"></a><img src="gone.png"><a href="#no">')
     write("b.html", '<h1 id="here"></h1><a href="https://example.org/#x"></a>')
