@@ -89,8 +89,7 @@ impl Client {
     /// until its TTL has expired.
     ///
     /// # Errors
-    /// InvalidArgument for `name`; nothing was sent. Unavailable, DeadlineExceeded when etcd is unavailable.
-    /// PermissionDenied, Unauthenticated; Closed.
+    /// [Those of any request](crate#errors).
     ///
     /// # Cancel safety
     /// Safe: it only reads.
@@ -154,7 +153,7 @@ impl Client {
     /// Reads the entries of all services, so it is meant for administration, not for frequent calls.
     ///
     /// # Errors
-    /// Unavailable, DeadlineExceeded when etcd is unavailable; PermissionDenied, Unauthenticated; Closed.
+    /// [Those of any request](crate#errors).
     ///
     /// # Cancel safety
     /// Safe: it only reads.

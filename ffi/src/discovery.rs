@@ -40,8 +40,7 @@ use crate::discovery::listing::{gocore_etcd_instance_listing, gocore_etcd_servic
 /// `timeout_ms`: 0 is the default. Each request takes at most the client's request timeout. Cost: one request for every
 /// 1,000 entries, no proposal.
 ///
-/// Ownership: the caller frees `*instances` and `*err`. Threads: any; blocks. Errors: INVALID_ARGUMENT; UNAVAILABLE,
-/// DEADLINE_EXCEEDED if etcd is unavailable; PERMISSION_DENIED; CLOSED. Since 0.2.
+/// Ownership: the caller frees `*instances` and `*err`. Threads: any; blocks. Errors: those of any request. Since 0.2.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_discovery_discover(
     client: *mut gocore_etcd_client,
@@ -116,8 +115,7 @@ pub extern "C" fn gocore_etcd_discovery_discover_async(
 /// `timeout_ms`: 0 is the default. Each request takes at most the client's request timeout. Cost: one request for every
 /// 1,000 entries, no proposal.
 ///
-/// Ownership: the caller frees `*services` and `*err`. Threads: any; blocks. Errors: those of
-/// gocore_etcd_discovery_discover. Since 0.2.
+/// Ownership: the caller frees `*services` and `*err`. Threads: any; blocks. Errors: those of any request. Since 0.2.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_discovery_services(
     client: *mut gocore_etcd_client,
@@ -188,11 +186,11 @@ pub type gocore_etcd_service_callback =
 /// Watches the service `name`: `callback` receives each current instance as GOCORE_ETCD_SERVICE_ADDED, and then every
 /// change, in the order of revisions. `*subscription` is the subscription.
 ///
-/// Applying the events in order always gives the correct list of instances. A lost connection or a restart of etcd
-/// loses no event. Some changes can no longer be read: after a compaction while etcd was unavailable, after a restore
-/// of the cluster, whose revisions start over, or when a slow callback has more unread changes than are kept, see
-/// gocore_etcd_kv_watch. Then the events are the differences between the last known and the current instances. Writing
-/// an instance again without a change gives no event.
+/// Applying the events in order gives the list of instances, also across outages. For a slow callback, or after a
+/// compaction, they may be only the differences between two lists. After a restore of etcd without `--bump-revision
+/// --mark-compacted`, the list can stay wrong: restart the program. See "No missed changes" in docs/errors.md.
+///
+/// Writing an instance again without a change gives no event.
 ///
 /// The watch continues after gocore_etcd_client_free, until the subscription is cancelled or freed.
 /// gocore_etcd_client_close ends it, and no callback begins after that. `user_free` runs when the watch has ended.
@@ -217,8 +215,8 @@ pub extern "C" fn gocore_etcd_discovery_watch(
 }
 
 /// As gocore_etcd_discovery_watch, but never replaces events with the differences between two states, however slow the
-/// callback is: the watch pauses instead. If etcd no longer has the next changes, after a compaction or a restore, the
-/// last event is a GOCORE_ETCD_SERVICE_PROBLEM with the status COMPACTED.
+/// callback is: the watch pauses instead. If etcd no longer has the next changes, the last event is a
+/// GOCORE_ETCD_SERVICE_PROBLEM with the status COMPACTED.
 ///
 /// Ownership: the caller frees `*subscription` (which ends it) and `*err`; `user_data` is freed by `user_free`.
 /// Threads: any; never waits. Errors: those of gocore_etcd_discovery_watch. Since 0.4.

@@ -1,9 +1,10 @@
 //! Registration
 //!
-//! Keeps an instance of a service in etcd while its process lives. If the instance disappears for another reason than
-//! deregistration (an expired or revoked lease, a deleted key), it is written again, with the newest
-//! descriptor, as soon as etcd answers, until the owner deregisters it. When another process registers the same id, the
-//! newer registration wins; the older one reports a conflict and stops.
+//! Keeps an instance of a service in etcd while its process lives. If the instance disappears, it is written again with
+//! the newest descriptor as soon as etcd answers. See "Registering" in docs/services.md.
+//!
+//! A registration takes over an id that is in use, and the other one stops for good. See "Two processes with one id" in
+//! docs/services.md.
 //!
 //! Programs that use the Go package go-core/etcd register under the same keys, so both discover each other.
 
@@ -38,6 +39,8 @@ const CHECK_END_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// A health check: returns whether the program can serve. If not, it may write the reason to `why`: a string that ends
 /// with NUL, at most `why_len` bytes in total. It runs like any callback, and may block.
+///
+/// The reason is logged, so keep secrets out of it. See "Secrets" in docs/errors.md.
 pub type gocore_etcd_health_check =
     Option<extern "C" fn(user_data: *mut c_void, why: *mut c_char, why_len: usize) -> bool>;
 
@@ -50,7 +53,8 @@ pub struct gocore_etcd_register_options {
     /// How long after this process dies or loses its network other clients still see the instance. 0 is the default of
     /// 15 s; anything else is rounded up to whole seconds, and the TTL that the server grants applies.
     pub ttl_ms: i64,
-    /// 1: refuse an id that is already registered, with ALREADY_EXISTS. 0: take it over.
+    /// 1: refuse an id that is already registered, with ALREADY_EXISTS. With `background`, the call succeeds, and the
+    /// state becomes CONFLICT. 0: take it over.
     pub exclusive: i32,
     /// Must be zero.
     pub reserved: i32,
@@ -59,8 +63,8 @@ pub struct gocore_etcd_register_options {
     pub background: i32,
     /// Must be zero.
     pub reserved_2: i32,
-    /// The instance is listed only while this check passes. The first check runs before the instance is listed. Each
-    /// change is logged with its reason. NULL: no check. Since 0.3, as all fields below.
+    /// The instance is listed only while this check passes. It claims its id only when the check first passes, so it
+    /// can take the id from a newer process, unless it is `exclusive`. NULL: no check. Since 0.3, as all fields below.
     ///
     /// Unless `background` is set, registering waits for the first check, for at most half of its timeout. If no check
     /// has passed by then, the state is PAUSED. So a program that dispatches callbacks itself registers in the
@@ -180,15 +184,14 @@ fn read_health_check_settings(
 /// Registers an instance of a service and keeps it registered until gocore_etcd_registration_deregister.
 /// `*registration` is the registration, or NULL on failure.
 ///
-/// If the id is already registered, this registration takes it over, unless `options` (which may be NULL) forbid it.
-/// `timeout_ms`: 0 is the client's request timeout. After an error, whatever was written is removed in the background,
-/// at the latest when its lease ends.
+/// `options` may be NULL. `timeout_ms`: 0 is the client's request timeout. After an error, whatever was written is
+/// removed in the background, at the latest when its lease ends.
 ///
 /// Cost: two requests; then one message every third of the TTL.
 ///
 /// Ownership: the caller frees `*registration` and `*err`; `descriptor` is only read during the call. Threads: any;
-/// blocks for a few requests. Errors: INVALID_ARGUMENT; ALREADY_EXISTS if `exclusive` is set and the id is taken;
-/// DEADLINE_EXCEEDED if etcd is unavailable; PERMISSION_DENIED; RESOURCE_EXHAUSTED; CLOSED. Since 0.2.
+/// blocks for a few requests. Errors: those of any request; ALREADY_EXISTS if `exclusive` is set and the id is taken.
+/// Since 0.2.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_registry_register(
     client: *mut gocore_etcd_client,

@@ -21,8 +21,8 @@ inline const char *c_service_name(const std::string &name, Error &error) noexcep
 /// The functions of Client for discovery.
 template <typename Client> class WithDiscovery {
 public:
-    /// Returns the current instances of a service. None if it has no instances, and on an error. Each request takes at
-    /// most the client's request timeout.
+    /// Returns the current instances of a service. None if it has no instances, and on an error. See
+    /// gocore_etcd_discovery_discover.
     Instances discover(const std::string &name, Timeout timeout, Error &error) const noexcept
     {
         const char *text = detail::c_service_name(name, error);
@@ -50,8 +50,7 @@ public:
                                                  gocore_etcd_instance_listing_free, detail::copy_of>(
                    std::forward<Handler>(handler), error, start);
     }
-    /// Returns the names of all services, sorted. This reads the entries of all services, so it is meant for operators
-    /// and tools. Each request takes at most the client's request timeout.
+    /// Returns the names of all services, sorted. See gocore_etcd_discovery_services.
     std::vector<std::string> services(Timeout timeout, Error &error) const noexcept
     {
         return detail::catch_oom(error, [&] {
@@ -73,21 +72,22 @@ public:
                                                                                     error, start);
     }
     /// Watches a service: `handler(const ServiceEvent &)` receives an event for each current instance, and then every
-    /// change, in order. Applying the events in order always gives the correct list of instances. Empty on an error.
+    /// change, in order. After some restores of etcd, it can miss changes without a sign. Empty on an error. See
+    /// gocore_etcd_discovery_watch.
     template <typename Handler>
     Subscription watch_service(const std::string &name, Handler &&handler, Error &error) const noexcept
     {
         return watch_service_with(gocore_etcd_discovery_watch, name, std::forward<Handler>(handler), error);
     }
-    /// As watch_service, but the handler gets every event however slow it is. If etcd no longer has the next changes,
-    /// after a compaction or a restore, the last event is a problem with the status COMPACTED.
+    /// As watch_service, but the handler gets every event however slow it is. It can end with a problem whose status is
+    /// COMPACTED. See gocore_etcd_discovery_watch_lossless.
     template <typename Handler>
     Subscription watch_service_lossless(const std::string &name, Handler &&handler, Error &error) const noexcept
     {
         return watch_service_with(gocore_etcd_discovery_watch_lossless, name, std::forward<Handler>(handler), error);
     }
-    /// Creates a live list of the instances of a service. Create one for each service that you call, and keep it. Empty
-    /// on an error.
+    /// Creates a live list of the instances of a service. Create it once, and keep it. Empty on an error. See
+    /// gocore_etcd_discovery_view.
     [[nodiscard]] std::optional<ServiceView> service_view(const std::string &name, Error &error) const noexcept
     {
         const char *text = detail::c_service_name(name, error);

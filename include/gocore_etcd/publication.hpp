@@ -8,7 +8,7 @@
 GOCORE_ETCD_BEGIN
 
 /// A key under a lease that the client keeps alive, and writes again if it disappears. Created by Kv::publish. The
-/// destructor removes it in the background.
+/// destructor removes it in the background. Calls wait for etcd for at most the client's request timeout.
 class [[nodiscard]] Publication {
 public:
     Publication() noexcept = default;
@@ -22,7 +22,7 @@ public:
         const uint8_t *bytes = gocore_etcd_publication_key(handle_.get(), &len);
         return detail::view(bytes, len);
     }
-    /// The id of the key's current lease. It changes whenever the key is restored.
+    /// The id of the key's current lease. See gocore_etcd_publication_lease_id.
     int64_t lease_id() const noexcept { return gocore_etcd_publication_lease_id(handle_.get()); }
     /// The current state, as that of a service registration. It is `registered` while the key is in etcd.
     RegistrationState state() const noexcept
@@ -30,8 +30,7 @@ public:
         return static_cast<RegistrationState>(gocore_etcd_publication_state(handle_.get()));
     }
 
-    /// Changes the value, which has at most 1 MiB. False on an error. After DEADLINE_EXCEEDED the change is kept and
-    /// written as soon as etcd answers. It takes at most the client's request timeout.
+    /// Changes the value. False on an error. See gocore_etcd_publication_update.
     bool update(std::string_view value, Timeout timeout, Error &error) const noexcept
     {
         return gocore_etcd_publication_update(handle_.get(), value.data(), value.size(), timeout.for_request(),
@@ -48,8 +47,7 @@ public:
                                                         callback..., detail::ErrorOut(error));
         });
     }
-    /// Deletes the key until resume, and keeps its lease. False on an error. It takes at most the client's request
-    /// timeout.
+    /// Deletes the key until resume, and keeps its lease. False on an error. See gocore_etcd_publication_pause.
     bool pause(Timeout timeout, Error &error) const noexcept
     {
         return gocore_etcd_publication_pause(handle_.get(), timeout.for_request(),
@@ -64,8 +62,7 @@ public:
                                                        callback..., detail::ErrorOut(error));
         });
     }
-    /// Ends the effect of pause. False on an error: CONFLICT if another process has written the key meanwhile. It takes
-    /// at most the client's request timeout.
+    /// Ends the effect of pause. False on an error. See gocore_etcd_publication_resume.
     bool resume(Timeout timeout, Error &error) const noexcept
     {
         return gocore_etcd_publication_resume(handle_.get(), timeout.for_request(),
@@ -80,8 +77,7 @@ public:
                                                         callback..., detail::ErrorOut(error));
         });
     }
-    /// Removes the key. False on an error. A later call returns the result of the first. It takes at most the client's
-    /// request timeout.
+    /// Removes the key. False on an error. See gocore_etcd_publication_unpublish.
     bool unpublish(Timeout timeout, Error &error) const noexcept
     {
         return gocore_etcd_publication_unpublish(handle_.get(), timeout.for_request(),
@@ -97,7 +93,7 @@ public:
         });
     }
     /// Runs `handler(RegistrationState)` with the current state, and then at every change, until the key is
-    /// unpublished. Empty on an error.
+    /// unpublished. Empty on an error. See gocore_etcd_publication_on_state.
     template <typename Handler> Subscription on_state(Handler &&handler, Error &error) const noexcept
     {
         return detail::subscribe(std::forward<Handler>(handler), error, [&](auto... args) {

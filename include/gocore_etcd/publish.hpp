@@ -7,14 +7,14 @@
 #if __cplusplus >= 201703L
 GOCORE_ETCD_BEGIN
 
-/// Options for publishing a key. `ttl`: 0 is the default of 15 s; anything else is rounded up to whole seconds, and
-/// the TTL that the server grants applies. `timeout`: 0 is the client's request timeout.
+/// Options for publishing a key. See gocore_etcd_publish_options. A `ttl` or `timeout` of 0 is the default.
 struct PublishOptions {
     Duration ttl = {};
     Timeout timeout = {};
-    /// Refuse a key that exists already, with ALREADY_EXISTS, instead of replacing it.
+    /// Refuse a key that exists already, with ALREADY_EXISTS, instead of replacing it. With `background`, the call
+    /// succeeds, and the state becomes `conflict`.
     bool exclusive = false;
-    /// Return at once. The key is written as soon as etcd answers, and the state is `recovering` until then.
+    /// Return at once, and write the key as soon as etcd answers.
     bool background = false;
 };
 
@@ -34,8 +34,9 @@ inline gocore_etcd_publish_options to_c(const PublishOptions &options) noexcept
 /// The functions of Kv that publish keys.
 template <typename Kv> class WithPublishing {
 public:
-    /// Writes a key and keeps it in etcd until Publication::unpublish. If it disappears, or is overwritten without a
-    /// lease, it is written again as soon as etcd answers. The value has at most 1 MiB. Empty on an error.
+    /// Writes a key and keeps it in etcd until Publication::unpublish. If another process writes it under a lease, the
+    /// state becomes `conflict`. That is final, also after the other process has removed the key: publish it again.
+    /// Empty on an error. See gocore_etcd_kv_publish.
     [[nodiscard]] std::optional<Publication> publish(std::string_view key, std::string_view value,
                                                      const PublishOptions &options, Error &error) const noexcept
     {

@@ -16,7 +16,7 @@ enum class RegistrationState : int32_t {
     suspect = GOCORE_ETCD_REGISTRATION_SUSPECT,
     /// The instance is not in etcd, or may not be. It is registered again as soon as etcd answers.
     recovering = GOCORE_ETCD_REGISTRATION_RECOVERING,
-    /// Another process has registered the same id later. That registration has the id now, and this one has stopped.
+    /// Another process has the id, and this registration has stopped for good.
     conflict = GOCORE_ETCD_REGISTRATION_CONFLICT,
     /// It was deregistered, or its client was closed. No other state follows.
     deregistered = GOCORE_ETCD_REGISTRATION_DEREGISTERED,
@@ -77,7 +77,7 @@ inline void stop_and_free_registration(gocore_etcd_registration *registration) n
 } // namespace detail
 
 /// A registered instance. The destructor deregisters it in the background. It waits for a running health check, except
-/// inside a handler.
+/// inside a handler. Calls wait for etcd for at most the client's request timeout.
 class [[nodiscard]] Registration {
 public:
     Registration() noexcept = default;
@@ -86,9 +86,9 @@ public:
 
     /// The full key in etcd, for Kv; lives as long as the registration.
     std::string_view key() const noexcept { return detail::view(gocore_etcd_registration_key(handle_.get())); }
-    /// The id of the instance's current lease. It changes whenever the instance is registered again.
+    /// The id of the instance's current lease. See gocore_etcd_registration_lease_id.
     int64_t lease_id() const noexcept { return gocore_etcd_registration_lease_id(handle_.get()); }
-    /// The current state. It is checked against the clock, so it is right even just after the process was stopped.
+    /// The current state. See gocore_etcd_registration_state.
     RegistrationState state() const noexcept
     {
         return static_cast<RegistrationState>(gocore_etcd_registration_state(handle_.get()));
@@ -103,8 +103,7 @@ public:
             return detail::descriptor_of(instance.get());
         });
     }
-    /// Changes the address or metadata of the instance. False on an error. After DEADLINE_EXCEEDED the change is kept
-    /// and written as soon as etcd answers. It takes at most the client's request timeout.
+    /// Changes the address or metadata of the instance. False on an error. See gocore_etcd_registration_update.
     bool update(const DescriptorUpdate &change, Timeout timeout, Error &error) const noexcept
     {
         return detail::catch_oom(error, [&] {
@@ -127,9 +126,8 @@ public:
             return !error && detail::call_async(std::forward<Handler>(handler), error, start);
         });
     }
-    /// Takes the instance out of other clients' lists, and keeps the registration: for draining before a shutdown, or
-    /// while the program cannot serve. False on an error. After DEADLINE_EXCEEDED the instance is removed as soon as
-    /// etcd answers. It takes at most the client's request timeout.
+    /// Takes the instance out of other clients' lists, and keeps the registration. False on an error. See
+    /// gocore_etcd_registration_pause.
     bool pause(Timeout timeout, Error &error) const noexcept
     {
         return gocore_etcd_registration_pause(handle_.get(), timeout.for_request(), detail::ErrorOut(error)) ==
@@ -143,8 +141,7 @@ public:
                                                         detail::ErrorOut(error));
         });
     }
-    /// Ends the effect of pause. False on an error: CONFLICT if another process has registered the id meanwhile. It
-    /// takes at most the client's request timeout.
+    /// Ends the effect of pause. False on an error. See gocore_etcd_registration_resume.
     bool resume(Timeout timeout, Error &error) const noexcept
     {
         return gocore_etcd_registration_resume(handle_.get(), timeout.for_request(), detail::ErrorOut(error)) ==
@@ -158,9 +155,7 @@ public:
                                                          detail::ErrorOut(error));
         });
     }
-    /// Removes the instance from etcd. False on an error. A later call returns the result of the first. It takes at
-    /// most the client's request timeout. If etcd is unavailable or denies the removal, the error is DEADLINE_EXCEEDED.
-    /// The removal then continues in the background, and the instance stays listed until its TTL ends at the latest.
+    /// Removes the instance from etcd. False on an error. See gocore_etcd_registration_deregister.
     bool deregister(Timeout timeout, Error &error) const noexcept
     {
         return gocore_etcd_registration_deregister(handle_.get(), timeout.for_request(), detail::ErrorOut(error)) ==
@@ -175,7 +170,7 @@ public:
         });
     }
     /// Runs `handler(RegistrationState)` with the current state, and then at every change, until the instance is
-    /// deregistered. Empty on an error.
+    /// deregistered. Empty on an error. See gocore_etcd_registration_on_state.
     template <typename Handler> Subscription on_state(Handler &&handler, Error &error) const noexcept
     {
         return detail::subscribe(std::forward<Handler>(handler), error, [&](auto... args) {

@@ -15,7 +15,7 @@ enum class ServiceEventKind : int32_t {
     modified = GOCORE_ETCD_SERVICE_MODIFIED,
     /// The instance was deregistered or has expired, or the value at its key cannot be read any more.
     removed = GOCORE_ETCD_SERVICE_REMOVED,
-    /// etcd denies access to the service. The watch tries again.
+    /// etcd denies access to the service, and the watch tries again. Or, with COMPACTED, a lossless watch has ended.
     problem = GOCORE_ETCD_SERVICE_PROBLEM,
 };
 

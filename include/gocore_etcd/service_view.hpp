@@ -13,25 +13,22 @@ GOCORE_ETCD_BEGIN
 
 /// Options of a view.
 struct ViewOptions {
-    /// When no instance is left in etcd, how long the view keeps showing the last ones: in case all instances lose
-    /// their connection to etcd but keep working. Those that have left the list within 30 s before it became empty
-    /// count as the last ones. As soon as one is registered again, the list is that of etcd. Zero: not at all.
+    /// When no instance is left in etcd, how long the view keeps showing the last ones. Zero: not at all. See
+    /// gocore_etcd_view_options.
     Duration keep_last = {};
 };
 
-/// How to pick an instance. The default returns the instances in turn.
+/// How to pick an instance. The default returns the instances in turn. See gocore_etcd_pick_options.
 struct PickOptions {
     /// Only instances whose metadata has all these entries.
     Metadata metadata = {};
     /// Only instances for which this returns true. If it throws, the instance is not picked, and the exception is
     /// logged. It runs during the call, and may use the view.
     std::function<bool(const Descriptor &)> filter = {};
-    /// Chooses the instance by this string instead of in turn (consistent hashing). Every process, in every language,
-    /// chooses the same one. When an instance comes or goes, only the keys that it gets or had go to another instance.
+    /// Chooses the instance by this string instead of in turn (consistent hashing). Two views can choose different
+    /// instances, so do not rely on it for exclusive ownership.
     std::optional<std::string> key = {};
-    /// Gives each instance a share of the calls, or of the keys, that is proportional to its metadata entry "weight": a
-    /// number from 0 to 1,000,000,000. Without one it is 1. If the entry cannot be read, it counts as 1 too, and the
-    /// log has a warning.
+    /// Gives each instance a share of the calls, or of the keys, that is proportional to its metadata entry "weight".
     bool weighted = false;
 };
 
@@ -84,11 +81,9 @@ public:
 
     /// The instance to call.
     const Descriptor &instance() const noexcept { return instance_; }
-    /// Reports that the call has succeeded. The instance is no longer avoided (see ServiceView::report_failure),
-    /// unless a failure of it was reported after this call began.
+    /// Reports that the call has succeeded. See gocore_etcd_service_call_succeeded.
     void succeeded() const noexcept { gocore_etcd_service_call_succeeded(handle_.get()); }
-    /// Reports that the call has failed, as ServiceView::report_failure does. Has no effect if the instance was
-    /// registered again, or its paused registration resumed, after the call began.
+    /// Reports that the call has failed, as ServiceView::report_failure does. See gocore_etcd_service_call_failed.
     void failed() const noexcept { gocore_etcd_service_call_failed(handle_.get()); }
 
 private:
@@ -97,8 +92,7 @@ private:
 };
 
 /// A live list of the instances of a service. It is kept up to date in the background, and reading it needs no request.
-/// While etcd is unavailable, the list keeps its last content. The instances themselves may be healthy, so keep calling
-/// them.
+/// After some restores of etcd, it can stay wrong. See "No missed changes" in docs/errors.md.
 class [[nodiscard]] ServiceView {
 public:
     ServiceView() noexcept = default;
@@ -107,7 +101,7 @@ public:
 
     /// The revision of the store up to which the list contains all changes. 0 before the first read.
     int64_t revision() const noexcept { return gocore_etcd_service_view_revision(handle_.get()); }
-    /// How long changes may have been missing from the list. Zero while changes arrive as they happen.
+    /// How long changes may have been missing from the list. See gocore_etcd_service_view_age.
     Milliseconds age() const noexcept { return Milliseconds(gocore_etcd_service_view_age(handle_.get())); }
     /// Whether etcd has no instance of the service any more, and the view shows the last ones, see
     /// ViewOptions::keep_last.
@@ -123,7 +117,7 @@ public:
         });
     }
     /// Returns the instances in turn (round robin), without those whose calls fail. Empty if there are none, and on an
-    /// error.
+    /// error. See gocore_etcd_service_view_pick.
     std::optional<Descriptor> pick(Error &error) const noexcept
     {
         return detail::catch_oom(error, [&] {
@@ -133,11 +127,8 @@ public:
             return take_instance(instance);
         });
     }
-    /// As pick, with options. Empty if no instance is accepted, and on an error. With a key or a filter, it looks at
-    /// every instance.
-    ///
-    /// It prefers the instances whose metadata has all entries of `prefer`. The others are the fallback: they are
-    /// chosen while no preferred one is listed, or all of those are avoided.
+    /// As pick, with options. It prefers the instances whose metadata has all entries of `prefer`. Empty if no instance
+    /// is accepted, and on an error. See gocore_etcd_service_view_pick_with.
     std::optional<Descriptor> pick_with(const PickOptions &options, const Metadata &prefer, Error &error) const noexcept
     {
         return detail::catch_oom(error, [&]() -> std::optional<Descriptor> {
@@ -149,8 +140,7 @@ public:
             return take_instance(instance);
         });
     }
-    /// Picks an instance as pick_with does, for a call whose result is reported. If it finds none while the view has
-    /// not loaded yet, cannot reach etcd or lacks the permission, the log says so, once for each client and cause.
+    /// Picks an instance as pick_with does, for a call whose result is reported. See gocore_etcd_service_view_call.
     [[nodiscard]] std::optional<ServiceCall> call(const PickOptions &options, const Metadata &prefer,
                                                   Error &error) const noexcept
     {
@@ -162,22 +152,20 @@ public:
             return started == nullptr ? std::nullopt : std::optional<ServiceCall>(std::in_place, started);
         });
     }
-    /// Reports that a call of the instance has failed, because it could not be reached or did not answer. Picks avoid
-    /// it for 20 s, longer than a dead instance stays listed with the default TTL. Then a single call tries it, and
-    /// another one every 20 s, until report_success or until it is registered anew. If all instances are avoided, all
-    /// are returned again. An avoided instance is used again at once if its paused registration is resumed.
+    /// Reports that a call of the instance has failed, so that picks avoid it. See
+    /// gocore_etcd_service_view_report_failure.
     void report_failure(const Descriptor &instance) const noexcept
     {
         report(instance, gocore_etcd_service_view_report_failure);
     }
-    /// Reports that a call of the instance has succeeded, which ends the effect of report_failure. It does so even if
-    /// the call began before the failure; ServiceCall distinguishes these cases.
+    /// Reports that a call of the instance has succeeded, which ends the effect of report_failure. See
+    /// gocore_etcd_service_view_report_success.
     void report_success(const Descriptor &instance) const noexcept
     {
         report(instance, gocore_etcd_service_view_report_success);
     }
     /// Waits until the instances were read and there are at least `min_instances` of them. `timeout`: zero is no
-    /// timeout. False on an error.
+    /// timeout. False on an error. See gocore_etcd_service_view_wait_synced.
     bool wait_synced(size_t min_instances, Timeout timeout, const CancelToken *cancel, Error &error) const noexcept
     {
         return gocore_etcd_service_view_wait_synced(handle_.get(), min_instances, timeout.for_wait(),
@@ -186,7 +174,7 @@ public:
     }
     /// Runs `handler(std::vector<Descriptor>, Error problem)` with the instances as soon as they were read, and then
     /// whenever they have changed. `problem` says why they cannot be read, and otherwise converts to false. The
-    /// subscription keeps the list alive. Empty on an error.
+    /// subscription keeps the list alive. Empty on an error. See gocore_etcd_service_view_on_change.
     template <typename Handler> Subscription on_change(Handler &&handler, Error &error) const noexcept
     {
         using Data = detail::UserData<Handler>;

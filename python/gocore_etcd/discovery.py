@@ -23,6 +23,9 @@ class ServiceView(calls.ServiceViewBase):
     """A local list of a service's instances that is kept up to date in the background. Any thread may use it.
 
     As a context manager it is closed at the end. It also ends when it is no longer referenced.
+
+    While etcd is unavailable, the list keeps its last content. After a restore of etcd without ``--bump-revision
+    --mark-compacted``, the list can stay wrong: restart the program. See "No missed changes" in ``docs/errors.md``.
     """
 
     def wait_synced(self, min_instances: int = 0, *, timeout: Timeout = DEFAULT) -> None:
@@ -112,7 +115,7 @@ class WithDiscovery(ClientBase):
         lossless: bool = False,
         on_error: OnError | None = None,
     ) -> Watch[ServiceEvent] | Subscription:
-        """Watch a service: first an "added" event for each current instance, then every change, despite any failure.
+        """Watch a service: first an "added" event for each current instance, then every change.
 
         >>> with client.watch_service("shop") as events:
         ...     with client.register(Descriptor("shop", "shop-1", "10.0.0.5:8080")):
@@ -130,9 +133,10 @@ class WithDiscovery(ClientBase):
                 the watch ends with :class:`CompactedError`.
             on_error: with a handler, called in its place with each error, which is otherwise logged.
 
-        Applying the events in order always gives the correct list of instances. If the consumer is slow, or changes
-        were lost (by a compaction while etcd was unavailable), the events are the differences between the last known
-        and the current instances. Starting never waits.
+        Starting never waits. Applying the events in order gives the list of instances, also across outages. For a slow
+        consumer, or after a compaction, they may be only the differences between two lists. After a restore of etcd
+        without ``--bump-revision --mark-compacted``, the list can stay wrong: restart the program. See "No missed
+        changes" in ``docs/errors.md``.
 
         If etcd denies access (PermissionDeniedError and similar errors), the iterator raises that once, and the watch
         keeps trying: continue to iterate.
@@ -150,9 +154,8 @@ class WithDiscovery(ClientBase):
 
         Args:
             name: as in :meth:`discover`.
-            keep_last: when no instance is left in etcd, for how many seconds the view keeps showing the last ones.
-                This covers an outage in which all instances lose etcd but keep working. Those that have left the list
-                within 30 s before count as the last ones. As soon as one is registered again, the list is that of etcd.
+            keep_last: when no instance is left in etcd, for how many seconds the view keeps showing the last ones. See
+                "Views during an outage" in ``docs/services.md``.
 
         Create one view per service that you call, and keep it: each view is a watch and a copy of the instances.
         Starting never waits.

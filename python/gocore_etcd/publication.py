@@ -16,19 +16,17 @@ if TYPE_CHECKING:
 class Publication(PublicationBase, Releasable):
     """A published key, until it is unpublished or its client is closed. Any thread may use it.
 
-    It has the states of a :class:`Registration`. As a context manager it is unpublished at the end. The ``timeout`` of
-    its methods is in seconds: at most the client's ``request_timeout``, which is the default.
+    It has the states of a :class:`Registration`. CONFLICT is final: publish the key again. As a context manager it is
+    unpublished at the end. The ``timeout`` of its methods is in seconds: at most the client's ``request_timeout``,
+    which is the default.
 
     If a signal handler raises just as the block begins or ends, the key can stay; :meth:`unpublish` then removes it.
     """
 
     def update(self, value: Value, *, timeout: Timeout = DEFAULT) -> None:
-        """Change the value. The lease stays the same.
-
-        The call takes at most the client's ``request_timeout``, also with a longer ``timeout``.
+        """Change the value, which has at most 1 MiB. The lease stays the same.
 
         Raises:
-            InvalidArgumentError: the value has more than 1 MiB. Nothing changes.
             DeadlineExceededError: etcd is unavailable. The change is kept, and written as soon as etcd answers.
             ConflictError: another process has taken over the key.
             ClosedError: the key was unpublished.
@@ -37,23 +35,15 @@ class Publication(PublicationBase, Releasable):
         run_sync(self._update(value, timeout))
 
     def pause(self, *, timeout: Timeout = DEFAULT) -> None:
-        """Delete the key until :meth:`resume`, and keep its lease. The errors are those of :meth:`update`.
-
-        The call takes at most the client's ``request_timeout``, also with a longer ``timeout``.
-        """
+        """Delete the key until :meth:`resume`, and keep its lease. The errors are those of :meth:`update`."""
         run_sync(self._set_paused(timeout, is_paused=True))
 
     def resume(self, *, timeout: Timeout = DEFAULT) -> None:
-        """End the effect of :meth:`pause`. If another process has written the key meanwhile, raise ConflictError.
-
-        The call takes at most the client's ``request_timeout``, also with a longer ``timeout``.
-        """
+        """End the effect of :meth:`pause`. If another process has written the key meanwhile, raise ConflictError."""
         run_sync(self._set_paused(timeout, is_paused=False))
 
     def unpublish(self, *, timeout: Timeout = DEFAULT) -> None:
         """Remove the key. A second call returns the result of the first.
-
-        The call takes at most the client's ``request_timeout``, also with a longer ``timeout``.
 
         Raises:
             DeadlineExceededError: etcd is unavailable, or denies it. The removal continues in the background, and the

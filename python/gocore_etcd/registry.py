@@ -23,9 +23,8 @@ if TYPE_CHECKING:
 class Registration(calls.RegistrationBase, Releasable):
     """A registered instance, until it is deregistered or its client is closed. Any thread may use it.
 
-    If anything else removes it from etcd (an expired or revoked lease, a deleted key), it is
-    registered again with the newest descriptor as soon as etcd answers. This only stops when another process registers
-    the same id later. Then the state is CONFLICT.
+    If it disappears from etcd, it is written again with the newest descriptor as soon as etcd answers. See
+    "Registering" in ``docs/services.md``.
 
     As a context manager it deregisters at the end. Entering a registration that was deregistered, or whose id another
     process has taken over, raises ClosedError or ConflictError without running the body.
@@ -47,7 +46,6 @@ class Registration(calls.RegistrationBase, Releasable):
             timeout: seconds, retries included; at most the client's ``request_timeout``, which is the default.
 
         Raises:
-            InvalidArgumentError: the changed instance is invalid. Nothing changes.
             DeadlineExceededError: etcd is unavailable. The change is kept, and written as soon as etcd answers.
             ConflictError: another process has registered the same id.
             ClosedError: the instance was deregistered.
@@ -59,15 +57,10 @@ class Registration(calls.RegistrationBase, Releasable):
         """Remove the instance from discovery, and keep the registration. :meth:`resume` puts it back.
 
         For draining before a shutdown, or while the program cannot serve. An :meth:`update` meanwhile is kept for
-        later. Deregistering and closing work as always.
+        later. Deregistering and closing work as always. The errors are those of :meth:`update`.
 
         Args:
             timeout: seconds, retries included; at most the client's ``request_timeout``, which is the default.
-
-        Raises:
-            DeadlineExceededError: etcd is unavailable. The instance is removed as soon as etcd answers.
-            ConflictError: another process has registered the same id.
-            ClosedError: the instance was deregistered.
 
         """
         run_sync(self._set_paused(timeout, is_paused=True))
@@ -75,13 +68,10 @@ class Registration(calls.RegistrationBase, Releasable):
     def resume(self, *, timeout: Timeout = DEFAULT) -> None:
         """End the effect of :meth:`pause`. While the health check fails, the instance stays undiscoverable.
 
+        The errors are those of :meth:`update`. If another process has registered the id meanwhile, it keeps it.
+
         Args:
             timeout: seconds, retries included; at most the client's ``request_timeout``, which is the default.
-
-        Raises:
-            ConflictError: another process has registered the same id meanwhile, and keeps it.
-            DeadlineExceededError: etcd is unavailable. The instance is written as soon as etcd answers.
-            ClosedError: the instance was deregistered.
 
         """
         run_sync(self._set_paused(timeout, is_paused=False))
@@ -127,43 +117,37 @@ class WithRegistry(ClientBase):
             ttl: how long after this process dies or loses its network other clients still see the instance, in seconds.
                 0 is the default of 15 s; anything else is rounded up to whole seconds, and the TTL that the server
                 grants counts.
-            exclusive: refuse an id that is already registered, instead of taking it over. By default the newer
-                registration takes over the id.
+            exclusive: refuse an id that is already registered, instead of taking it over. With ``background``, the call
+                succeeds, and the state becomes CONFLICT.
             background: return at once, without waiting for etcd. The instance is registered as soon as etcd answers.
                 Its state is RECOVERING until then, and ``timeout`` is ignored.
             check: a health check, called on a daemon thread. It fails if it returns a false value, raises, or does not
                 return in time. It also fails if it returns an exception, a failed process or an HTTP error response.
-                The instance is listed only while it passes, and each change is logged with its reason.
-                This call waits for the first check, for at most half of ``timeout``. If no check has passed by then,
-                the state is PAUSED.
+                The instance is listed only while it passes, and the reason of a failure is logged. This call waits for
+                the first check, for at most half of ``timeout``. If no check has passed by then, the state is PAUSED.
             check_interval: how many seconds pass between two calls of ``check``.
             check_timeout: how many seconds a call of ``check`` may take; by default ``check_interval``.
             check_failures: how many checks in a row must fail before a listed instance is paused.
             timeout: seconds, retries included; by default the client's ``request_timeout``.
 
         Raises:
-            InvalidArgumentError: for ``descriptor`` or ``ttl``. Nothing was sent.
             AlreadyExistsError: the id is already registered, and ``exclusive`` is set.
-            DeadlineExceededError: etcd is unavailable.
 
         The client keeps the registration alive, even if you do not keep the result. If the call fails, or Ctrl-C
         interrupts it, whatever was written is removed from etcd.
 
-        The log warns if an instance is replaced, and if no other machine can reach the address: it has no host,
-        ``0.0.0.0`` or ``[::]``. After an outage, nothing is written if the lease still exists. Otherwise a client
-        writes at most 32 instances at a time, and fewer if requests fail, so that they do not overload an etcd that has
-        just started.
+        If the id is in use, this registration takes it over, and the other one stops for good. With a ``check``, it
+        claims the id only when that first passes, so it can take the id from a newer process. See "Two processes with
+        one id" in ``docs/services.md``.
 
         A check has also failed if it returns ``(False, …)``, a result whose ``returncode`` is a number other than 0, as
         that of ``subprocess.run``, or a response whose ``status_code`` or ``status`` is 400 or higher. Other results
         count as true or false values, also those of ``subprocess.call`` and ``getstatusoutput``, so compare an exit
         code yourself. asyncio cancels a check at its timeout, and one that blocks its event loop for longer has failed
-        too. A blocking function must return before the next check can start. An instance that has never been listed
-        does not watch its id. When its check first passes, it registers like a new one, and takes the id over unless it
-        is exclusive.
+        too. A blocking function must return before the next check can start.
 
-        The logged reason omits the user information and the query of URLs, values such as that of ``password=`` or
-        ``--password``, and the command in an exception of ``subprocess``. A secret in any other form is logged.
+        Keep secrets out of what a check raises or returns. The log omits the command in an exception of ``subprocess``,
+        but hides only some other secrets. See "Health checks" in ``docs/services.md``.
 
         """
         health = HealthCheck(check, check_interval, check_timeout, check_failures)

@@ -49,8 +49,7 @@ impl Publication {
         self.publisher.key()
     }
 
-    /// The id of the key's current lease. It changes each time the key is restored after its lease was lost, and is 0
-    /// before the first write.
+    /// The id of the key's current lease. It can change when the key is written again, and is 0 before the first write.
     pub fn lease_id(&self) -> i64 {
         self.publisher.lease_id()
     }
@@ -68,8 +67,8 @@ impl Publication {
     /// Changes the value. The lease stays the same. 1 request, 1 Raft proposal; none if the value is the same.
     ///
     /// # Errors
-    /// InvalidArgument for `value`; nothing changes. DeadlineExceeded when etcd is unavailable: the value is kept and
-    /// written as soon as etcd answers. Conflict when another process has taken over the key. Closed after
+    /// [Those of any request](crate#errors). After DeadlineExceeded, the change is kept and written as soon as etcd
+    /// answers. Conflict when another process has taken over the key. Closed after
     /// [`unpublish`](Publication::unpublish).
     ///
     /// # Cancel safety

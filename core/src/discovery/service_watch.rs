@@ -28,12 +28,11 @@ impl ServiceWatch {
     /// Returns the next event: first an `Added` event for each current instance, then every change, in the order of
     /// revisions. It waits indefinitely, also while etcd is unavailable.
     ///
-    /// Applying the events in order always gives the correct list of instances. A lost connection or a restart of etcd
-    /// loses no event. Some changes can no longer be read: after a compaction while etcd was unavailable, after a
-    /// restore of the cluster, whose revisions start again, or when a slow consumer has more unread changes than are
-    /// kept, see [`Kv::watch`](crate::Kv::watch). Then the events are the differences between the last known and the
-    /// current instances, so an instance that was added and removed in the meantime may be omitted. Writing an instance
-    /// again without a change gives no event.
+    /// Writing an instance again without a change gives no event.
+    ///
+    /// Applying the events in order gives the list of instances, also across outages. For a slow consumer, or after a
+    /// compaction, they may be only the differences between two lists. After a restore of etcd without `--bump-revision
+    /// --mark-compacted`, the list can stay wrong: restart the program. See "No missed changes" in `docs/errors.md`.
     ///
     /// # Errors
     /// Closed when the client was closed; no further event follows. PermissionDenied, Unauthenticated and the like when

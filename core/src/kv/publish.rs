@@ -50,21 +50,20 @@ impl Kv {
     /// - `ttl`: how long after this process dies or loses its network other clients see the key. 0 is the default of
     ///   15 s; anything else is rounded up to whole seconds, and the TTL that the server grants applies.
     ///
-    /// If the key disappears (an expired or revoked lease, a delete), or is overwritten without a lease, it is written
-    /// again with the newest value as soon as etcd answers. If another process writes it under a lease, that process
-    /// keeps it, and the state becomes `Conflict`.
+    /// If the key disappears, or is overwritten without a lease, it is written again with the newest value as soon as
+    /// etcd answers. If another process writes it under a lease, the state becomes `Conflict`. That is final, also
+    /// after the other process has removed the key: publish it again. See "Leases, published keys and views" in
+    /// `docs/keys.md`.
     ///
     /// 2 requests, 2 Raft proposals; one more of each to replace a key that has a lease. [`Kv::with_timeout`] limits
     /// the whole call.
     ///
-    /// Conflict is final, also after the other process has removed the key: publish it again. Of two publications of
-    /// the same key by one client, the later keeps it, whichever write reaches etcd first, and the earlier has the
-    /// state `Conflict`. The client's status lists publications among its instances.
+    /// Of two publications of the same key by one client, the later keeps it, whichever write reaches etcd first, and
+    /// the earlier has the state `Conflict`. The client's status lists publications among its instances.
     ///
     /// # Errors
-    /// InvalidArgument for `key`, `value` or `ttl`; nothing was sent. DeadlineExceeded when etcd is unavailable.
-    /// PermissionDenied unless the user may read and write the key. Closed. After an error, whatever was written is
-    /// removed in the background, at the latest when its lease expires.
+    /// [Those of any request](crate#errors). The user must be allowed to read and write the key. After an error,
+    /// whatever was written is removed in the background, at the latest when its lease expires.
     ///
     /// # Cancel safety
     /// Safe: when the future is dropped, the key is removed in the background.

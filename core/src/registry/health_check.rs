@@ -26,11 +26,10 @@ type Outcome = std::result::Result<(), String>;
 /// it passes.
 ///
 /// The first check runs before the instance is listed. A check has failed if it returns an error, panics, or does not
-/// end within its timeout; its future is dropped then. Each change is logged with its reason. User names, passwords and
-/// queries of URLs are removed from the reason, and so are colours and the values of settings such as `password=`. The
-/// checks end with the registration.
+/// end within its timeout; its future is dropped then. The checks end with the registration.
 ///
-/// A failure is logged as a warning, a recovery at the level info. A secret in any other form than these is logged.
+/// A failure is logged as a warning, a recovery at the level info. The warning quotes the error without its colours, so
+/// keep secrets out of it. See "Health checks" in `docs/services.md`.
 ///
 /// # Examples
 /// ```

@@ -18,7 +18,8 @@ pub const GOCORE_ETCD_SERVICE_ADDED: i32 = 1;
 pub const GOCORE_ETCD_SERVICE_MODIFIED: i32 = 2;
 /// The instance was deregistered or has expired, or the value at its key cannot be read any more.
 pub const GOCORE_ETCD_SERVICE_REMOVED: i32 = 3;
-/// etcd denies access to the service (PERMISSION_DENIED, UNAUTHENTICATED and similar errors). The watch tries again.
+/// etcd denies access to the service (PERMISSION_DENIED, UNAUTHENTICATED and similar errors), and the watch tries
+/// again. Or, with COMPACTED, a lossless watch has ended.
 pub const GOCORE_ETCD_SERVICE_PROBLEM: i32 = 4;
 
 /// One event of a service.

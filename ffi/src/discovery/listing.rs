@@ -81,7 +81,7 @@ pub extern "C" fn gocore_etcd_instance_listing_problems_len(listing: *const goco
     read_handle_or(listing, 0, |listing| listing.0.problems.len())
 }
 
-/// Why the entry at `index` of those could not be read (MALFORMED), or NULL beyond the last.
+/// The error of unreadable entry number `index` (MALFORMED), or NULL beyond the last.
 ///
 /// Ownership: borrowed from `listing`; NULL if `listing` is NULL. Threads: any. Errors: none. Since 0.2.
 #[unsafe(no_mangle)]
@@ -94,8 +94,8 @@ pub extern "C" fn gocore_etcd_instance_listing_problem(
     })
 }
 
-/// The key of the entry at `index` of those that could not be read, or NULL beyond the last. `*len` (which may be NULL)
-/// is its length. Bytes that are not UTF-8 are replaced.
+/// The key of unreadable entry number `index`, or NULL beyond the last. `*len` (which may be NULL) is its length. Bytes
+/// that are not UTF-8 are replaced.
 ///
 /// Ownership: a string that lives as long as `listing`; NULL and 0 if `listing` is NULL. Threads: any. Errors: none.
 /// Since 0.2.

@@ -37,13 +37,12 @@ pub struct gocore_etcd_pick_options {
     pub filter: gocore_etcd_instance_filter,
     /// Passed to `filter`.
     pub user_data: *mut c_void,
-    /// Chooses the instance by this string instead of in turn (consistent hashing). Every process, in every language,
-    /// chooses the same one. When an instance comes or goes, only the keys that it gets or had go to another instance.
-    /// NULL: in turn.
+    /// Chooses the instance by this string instead of in turn (consistent hashing). Two views can choose different
+    /// instances, as after a failed call, so do not rely on it for exclusive ownership. See "Load balancing" in
+    /// docs/services.md. NULL: in turn.
     pub key: *const c_char,
-    /// 1: each instance gets a share of the calls, or of the keys, that is proportional to its metadata entry "weight":
-    /// a number from 0 to 1,000,000,000. Without one it is 1. If the entry cannot be read, it counts as 1 too, and the
-    /// log has a warning. 0: the shares are equal.
+    /// 1: each instance gets a share of the calls, or of the keys, that is proportional to its metadata entry "weight",
+    /// which is 1 by default. 0: the shares are equal.
     pub weighted: i32,
     /// Must be zero.
     pub reserved: i32,
@@ -185,10 +184,8 @@ pub extern "C" fn gocore_etcd_service_call_free(call: *mut gocore_etcd_service_c
     out::free_with_signals_blocked(call);
 }
 
-/// Reports that a call of `instance` has failed, because it could not be reached or did not answer. Picks avoid it for
-/// 20 s, longer than a dead instance stays listed with the default TTL. Then a single call tries it, and another one
-/// every 20 s, until gocore_etcd_service_view_report_success or until it is registered anew. If all instances are
-/// avoided, all are returned again. An avoided instance is used again at once if its paused registration is resumed.
+/// Reports that a call of `instance` has failed, because it could not be reached or did not answer. Picks then avoid it
+/// while there are others, apart from an occasional trial call. See "When a call fails" in docs/services.md.
 ///
 /// This concerns the picks of this view, and nothing else. It is ignored if the instance is no longer listed at this
 /// address.

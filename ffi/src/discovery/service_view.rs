@@ -1,8 +1,8 @@
 //! Discovery: a view
 //!
 //! A local list of a service's instances. It is kept up to date in the background, and reading it needs no request.
-//! While etcd is unavailable, the list keeps its last content. The instances themselves may be healthy, so keep calling
-//! them.
+//! While etcd is unavailable, the list keeps its last content. After a restore of etcd without `--bump-revision
+//! --mark-compacted`, the list can stay wrong: restart the program. See "No missed changes" in docs/errors.md.
 
 use std::ffi::{c_char, c_void};
 use std::ptr;
@@ -70,9 +70,8 @@ pub extern "C" fn gocore_etcd_discovery_view(
 pub struct gocore_etcd_view_options {
     /// Set by GOCORE_ETCD_VIEW_OPTIONS_INIT.
     pub struct_size: usize,
-    /// When no instance is left in etcd, for how many milliseconds the view keeps showing the last ones: in case all
-    /// instances lose their connection to etcd but keep working. Instances that left the list up to 30 s before it
-    /// became empty count as the last ones. As soon as one is registered again, the list matches etcd. 0: not at all.
+    /// When no instance is left in etcd, for how many milliseconds the view keeps showing the last ones. 0: not at all.
+    /// See "Views during an outage" in docs/services.md.
     pub keep_last_ms: i64,
 }
 
@@ -130,8 +129,8 @@ pub extern "C" fn gocore_etcd_service_view_instances(
     read_view_or(view, ptr::null_mut(), |view| out::into_raw(view.instances().into()))
 }
 
-/// Returns the instances in turn (round robin). NULL if there are none. All threads share the turn. It starts at a
-/// random instance, so that the clients of a fleet do not all call the same instance first.
+/// Returns the instances in turn (round robin). NULL if there are none. Each thread has its own position. See "Load
+/// balancing" in docs/services.md.
 ///
 /// Ownership: the caller frees the result with gocore_etcd_instance_free; it outlives `view`; NULL if `view` is NULL.
 /// Threads: any; never waits. Errors: none; NULL in a forked child. Since 0.2.
@@ -153,11 +152,7 @@ pub extern "C" fn gocore_etcd_service_view_revision(view: *const gocore_etcd_ser
 
 /// For how many milliseconds changes may have been missing from the view. It is 0 while changes arrive as they happen.
 /// While etcd is unavailable, it counts from the loss of the connection; before the first read, from the creation of
-/// the view. If the process has not run for 6 s, it counts from when it last ran, until etcd answers.
-/// A message that has arrived during that pause counts as an answer, at the time when it is read.
-///
-/// If etcd stops answering without closing the connection, the age stays 0 until the client notices that: within 6 s,
-/// or 25 s behind etcd's gRPC proxy.
+/// the view. The client needs some seconds to notice a silent etcd. See "Views during an outage" in docs/services.md.
 ///
 /// Ownership: borrows `view`; returns 0 if it is NULL. Threads: any; never waits. Errors: none; 0 in a forked child.
 /// Since 0.2.
@@ -253,7 +248,7 @@ pub extern "C" fn gocore_etcd_service_view_on_change(
     )
 }
 
-/// Frees a view, which ends it. NULL is allowed.
+/// Frees a view. The view ends when it and its subscriptions are freed. NULL is allowed.
 ///
 /// Ownership: takes `view`. Threads: any; never waits. Errors: none; in a forked child it does nothing. Since 0.2.
 #[unsafe(no_mangle)]

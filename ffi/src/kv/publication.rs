@@ -113,7 +113,7 @@ pub extern "C" fn gocore_etcd_publication_key(
     })
 }
 
-/// The id of the key's current lease. It changes whenever the key is restored, and is 0 before the first write.
+/// The id of the key's current lease. It can change when the key is written again, and is 0 before the first write.
 ///
 /// Ownership: borrows `publication`; returns 0 if it is NULL. Threads: any; never waits. Errors: none; 0 in a forked
 /// child. Since 0.3.
@@ -164,8 +164,8 @@ pub extern "C" fn gocore_etcd_publication_on_state(
 /// `timeout_ms`: at most the client's request timeout, which 0 selects.
 ///
 /// Ownership: borrows `publication`; the caller frees `*err`. Threads: any; blocks for one request. Errors:
-/// INVALID_ARGUMENT: nothing changes; DEADLINE_EXCEEDED if etcd is unavailable: the change is kept and written as soon
-/// as etcd answers; CONFLICT if another process has taken over the key; CLOSED if it was unpublished. Since 0.3.
+/// those of any request; after DEADLINE_EXCEEDED, the change is kept and written as soon as etcd answers; CONFLICT if
+/// another process has taken over the key; CLOSED if it was unpublished. Since 0.3.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_publication_update(
     publication: *mut gocore_etcd_publication,

@@ -1,9 +1,9 @@
 //! Published keys
 //!
-//! A key in a layout of your own that stays in etcd as long as its program lives. If it disappears (an outage longer
-//! than the TTL, a revoked lease, a delete), or is overwritten without a lease, it is written again with the newest
-//! value as soon as etcd answers. If another process writes it under a lease, that process keeps it, and the state
-//! becomes CONFLICT.
+//! A key in a layout of your own that stays in etcd as long as its program lives. If it disappears, or is overwritten
+//! without a lease, it is written again with the newest value as soon as etcd answers. If another process writes it
+//! under a lease, the state becomes CONFLICT. That is final, also after the other process has removed the key: publish
+//! it again. See "Leases, published keys and views" in docs/keys.md.
 
 use std::ffi::c_void;
 use std::time::Duration;
@@ -32,7 +32,8 @@ pub struct gocore_etcd_publish_options {
     /// How long after this process dies or loses its network others still see the key. 0 is the default of 15 s;
     /// anything else is rounded up to whole seconds, and what the server grants counts.
     pub ttl_ms: i64,
-    /// 1: refuse a key that exists already, with ALREADY_EXISTS. 0: replace it.
+    /// 1: refuse a key that exists already, with ALREADY_EXISTS. With `background`, the call succeeds, and the state
+    /// becomes CONFLICT. 0: replace it.
     pub exclusive: i32,
     /// 1: return at once. The key is written as soon as etcd answers, and the state is RECOVERING until then. 0: wait.
     pub background: i32,
@@ -70,8 +71,7 @@ fn publish(
 /// Cost: two requests; then one message every third of the TTL.
 ///
 /// Ownership: the caller frees `*publication` and `*err`. Threads: any; blocks for a few requests. Errors:
-/// INVALID_ARGUMENT; ALREADY_EXISTS if `exclusive` is set and the key exists; DEADLINE_EXCEEDED if etcd is unavailable;
-/// PERMISSION_DENIED; RESOURCE_EXHAUSTED; CLOSED. Since 0.3.
+/// those of any request; ALREADY_EXISTS if `exclusive` is set and the key exists. Since 0.3.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_kv_publish(
     client: *mut gocore_etcd_client,

@@ -29,7 +29,7 @@ pub const GOCORE_ETCD_REGISTRATION_REGISTERED: i32 = 1;
 pub const GOCORE_ETCD_REGISTRATION_SUSPECT: i32 = 2;
 /// The instance is not in etcd, or may not be. It is registered again as soon as etcd answers.
 pub const GOCORE_ETCD_REGISTRATION_RECOVERING: i32 = 3;
-/// Another process has registered the same id later. That registration has the id now, and this one has stopped.
+/// Another process has the id, and this registration has stopped for good.
 pub const GOCORE_ETCD_REGISTRATION_CONFLICT: i32 = 4;
 /// It was deregistered, or its client was closed. No other state follows.
 pub const GOCORE_ETCD_REGISTRATION_DEREGISTERED: i32 = 5;
@@ -136,7 +136,7 @@ pub extern "C" fn gocore_etcd_registration_info(
     read(registration, ptr::null_mut(), |registration| out::into_raw(registration.info().into()))
 }
 
-/// The id of the instance's current lease. It changes whenever the instance is registered again.
+/// The id of the instance's current lease. It can change when the instance is written again.
 ///
 /// Ownership: borrows `registration`; returns 0 if it is NULL. Threads: any; never waits. Errors: none; 0 in a forked
 /// child. Since 0.2.
@@ -161,9 +161,8 @@ pub extern "C" fn gocore_etcd_registration_state(registration: *const gocore_etc
 /// `timeout_ms`: at most the client's request timeout, which 0 selects.
 ///
 /// Ownership: borrows `registration`; `update` is only read during the call; the caller frees `*err`. Threads: any;
-/// blocks for one request. Errors: INVALID_ARGUMENT: nothing changes; DEADLINE_EXCEEDED if etcd is unavailable: the
-/// change is kept and written as soon as etcd answers; CONFLICT if another process has taken over the id; CLOSED if it
-/// was deregistered. Since 0.2.
+/// blocks for one request. Errors: those of any request; after DEADLINE_EXCEEDED, the change is kept and written as
+/// soon as etcd answers; CONFLICT if another process has taken over the id; CLOSED if it was deregistered. Since 0.2.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_registration_update(
     registration: *mut gocore_etcd_registration,
@@ -189,8 +188,7 @@ pub extern "C" fn gocore_etcd_registration_update(
 /// already.
 ///
 /// Ownership: borrows `registration`; the caller frees `*err`. Threads: any; blocks for one request. Errors:
-/// INVALID_ARGUMENT; DEADLINE_EXCEEDED if etcd is unavailable: the instance is removed as soon as etcd answers;
-/// CONFLICT if another process has taken over the id; CLOSED if it was deregistered. Since 0.2.
+/// those of gocore_etcd_registration_update. Since 0.2.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_registration_pause(
     registration: *mut gocore_etcd_registration,
@@ -200,14 +198,13 @@ pub extern "C" fn gocore_etcd_registration_pause(
     set_paused("registration.pause", registration, true, timeout_ms, err)
 }
 
-/// Ends the effect of gocore_etcd_registration_pause.
+/// Ends the effect of gocore_etcd_registration_pause. If another process has registered the id meanwhile, it keeps it.
 ///
 /// `timeout_ms`: at most the client's request timeout, which 0 selects. Cost: one request; none if it is not paused;
 /// one more if the lease has ended meanwhile.
 ///
 /// Ownership: borrows `registration`; the caller frees `*err`. Threads: any; blocks for one request. Errors:
-/// INVALID_ARGUMENT; CONFLICT if another process has registered the id meanwhile, which keeps it; DEADLINE_EXCEEDED if
-/// etcd is unavailable: the instance is written as soon as etcd answers; CLOSED if it was deregistered. Since 0.2.
+/// those of gocore_etcd_registration_update. Since 0.2.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_registration_resume(
     registration: *mut gocore_etcd_registration,

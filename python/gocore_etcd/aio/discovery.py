@@ -95,8 +95,6 @@ class WithDiscovery(ClientBase):
     def service_view(self, name: str, *, keep_last: Seconds = 0) -> ServiceView:
         """Create a local list of a service's instances, as :meth:`gocore_etcd.Client.service_view`. Not a coroutine.
 
-        ``keep_last``: for how many seconds the view keeps showing the last instances when none is left in etcd.
-
         >>> async def main():
         ...     async with aio.Client(endpoint) as client, client.service_view("shop") as shop:
         ...         async with client.register(Descriptor("shop", "shop-1", "10.0.0.5:8080")):

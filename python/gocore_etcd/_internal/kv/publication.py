@@ -33,7 +33,7 @@ class PublishedBase(ReleasableBase):
 
     @property
     def lease_id(self) -> int:
-        """The id of the key's current lease; 0 before the first write. It changes each time the key is restored."""
+        """The id of the key's current lease; 0 before the first write. It can change when the key is rewritten."""
         return self._native.lease_id
 
     @property
