@@ -9,14 +9,8 @@
 //! Any client can read the leader ([`Client::leader`]) or observe it ([`Client::observe`]).
 //!
 //! # Guarantees
-//! A leadership is reported as lost before the server can elect the next leader, under the conditions that
-//! [`lock`](mod@crate::lock) names. What that page says about fencing tokens and about the names in Go programs holds
-//! for elections too.
-//!
-//! Observers see the leaders in the order in which they led, including times without a leader, and never a leader older
-//! than one that they have seen. After the cluster was restored from a backup, the order begins again.
-//!
-//! Programs that use the Go package `go-core/etcd` are candidates and observers of the same elections.
+//! A leadership has the guarantees of a [lock](mod@crate::lock), with the same exceptions, and the same risk of a
+//! deadlock with nested names. Programs that use the Go package `go-core/etcd` take part in the same elections.
 
 use std::time::Duration;
 
@@ -53,9 +47,7 @@ impl Client {
     /// Campaigns for the leadership of `key` and waits until it leads. Candidates lead in order of arrival; each
     /// watches one predecessor.
     ///
-    /// - `key`: the name of the election, below the client's prefix. Surrounding slashes are trimmed, inner ones kept;
-    ///   `jobs` and `jobs/1` are two elections. A name is refused when, after trimming, it is empty or blank (nothing
-    ///   but spaces and slashes), contains NUL or is longer than 1 KiB.
+    /// - `key`: the name of the election, with the rules of [`Client::lock`].
     /// - `identity`: what observers see of this candidate once it leads. Any string that is not blank, contains no NUL
     ///   and is at most 1 MiB long; it is not trimmed.
     /// - `ttl`: how long after this process dies or loses its network the next candidate can lead. 0 is the default of
@@ -65,16 +57,11 @@ impl Client {
     /// of one client compete like candidates on different machines. It sends as many requests as [`Client::lock`].
     ///
     /// # Errors
-    /// - InvalidArgument: `key`, `identity` or `ttl` is invalid. Nothing was sent.
-    /// - Lost: the session expired while waiting, and with it the position in the queue. Call again.
-    /// - Unavailable, DeadlineExceeded: etcd is unavailable while the call enters the queue. Once in the queue, it
-    ///   keeps waiting as long as the session lives.
-    /// - PermissionDenied, Unauthenticated, ResourceExhausted (the store is full): as etcd reports.
-    /// - Closed: the client was closed.
+    /// Same as for [`Client::lock`].
     ///
     /// # Cancel safety
     /// Safe at every await: when the future is dropped (`tokio::time::timeout`, `select!`), it leaves the queue in the
-    /// background. No candidate outlives its session.
+    /// background. No candidate outlives its lease.
     /// # Examples
     /// ```no_run
     /// # async fn example(client: gocore_etcd_core::Client) -> gocore_etcd_core::Result<()> {
@@ -113,8 +100,7 @@ impl Client {
     /// request timeout. It costs as much as [`Client::try_lock`].
     ///
     /// # Errors
-    /// InvalidArgument, Unavailable, DeadlineExceeded, PermissionDenied, Unauthenticated, ResourceExhausted, Closed as
-    /// for [`Client::campaign`].
+    /// Same as for [`Client::try_lock`].
     ///
     /// # Cancel safety
     /// As for [`Client::campaign`].

@@ -3,15 +3,16 @@
 //! With [`LockOptions`], readers or a limited number of holders share a lock. The plain lock is then the writer.
 //!
 //! # Guarantees
-//! A lock is reported as lost before the server can give it to the next contender, if clocks run at nearly the same
-//! rate and the server keeps its leases. `docs/errors.md` in the repository gives the exact conditions. Even if
-//! they do not hold, etcd refuses writes under a [`Guard`] once there is another owner. Other systems can check
-//! [`Lock::token`].
+//! A lock is reported as lost before etcd can give it to the next owner. That can fail if clocks run at different
+//! rates, etcd's gRPC proxy delays responses, or the lock ends early in etcd, as by a revoke. Even then, etcd refuses
+//! the former owner's writes under a [`Guard`], except after a restore from a backup. See "One owner at a time" in
+//! `docs/errors.md`.
 //!
-//! A session is the lease that a client's locks and leaderships of the same TTL share.
+//! A session is the lease that a client's locks and leaderships of the same TTL share. If it ends, all of them are
+//! lost.
 //!
-//! Programs that use the Go package `go-core/etcd` contend for the same locks. Do not take a lock with a shorter name
-//! (`jobs`) while holding one with a longer name (`jobs/1`): a Go program may wait on `jobs` for every key below it.
+//! Do not take `jobs` while you hold a nested name such as `jobs/1`: that can deadlock with Go programs. See "Together
+//! with Go" in `docs/storage-format.md`.
 
 use std::fmt;
 use std::time::Duration;
@@ -94,28 +95,24 @@ impl Client {
     ///   `jobs` and `jobs/1` are two locks. A name is refused when, after trimming, it is empty or blank (nothing but
     ///   spaces and slashes), contains NUL or is longer than 1 KiB.
     /// - `ttl`: how long after this process dies or loses its network the next contender can acquire the lock. 0 is the
-    ///   default of 30 s; anything else is rounded up to whole seconds, and the TTL that the server grants applies.
+    ///   default of 30 s; anything else is rounded up to whole seconds, and the TTL that the server grants applies. It
+    ///   also limits the outage that the lock survives. See "Choosing a TTL" in `docs/locks.md`.
     ///
     /// The call waits indefinitely for other owners; each single request has the client's request timeout. Two tasks of
-    /// one client exclude each other as two machines do.
+    /// one client exclude each other as two machines do. A lock is not reentrant: a holder that asks for it again waits
+    /// for itself.
     ///
     /// 1 request, 1 proposal; 2 more of each if this client has held no lock or leadership of the same TTL within the
     /// last TTL. Nothing is sent while it waits.
     ///
-    /// An outage is survived for certain only if it lasts at most half of the TTL, including the time to reconnect: the
-    /// last renewal may be more than a third of the TTL old when it begins.
-    ///
     /// # Errors
-    /// - InvalidArgument: `key` or `ttl` is invalid. Nothing was sent.
-    /// - Lost: the session expired while waiting, and with it the position in the queue. Call again.
-    /// - Unavailable, DeadlineExceeded: etcd is unavailable while the call enters the queue. Once in the queue, it
-    ///   keeps waiting as long as the session lives.
-    /// - PermissionDenied, Unauthenticated, ResourceExhausted (the store is full): as etcd reports.
-    /// - Closed: the client was closed.
+    /// [Those of any request](crate#errors), and Lost if its lease expired while waiting, and with it the position in
+    /// the queue: call again. Once in the queue, the call keeps waiting through an outage for as long as its lease
+    /// lasts.
     ///
     /// # Cancel safety
     /// Safe at every await: when the future is dropped (`tokio::time::timeout`, `select!`), it leaves the queue in the
-    /// background. No contender outlives its session.
+    /// background. No contender outlives its lease.
     /// # Examples
     /// ```no_run
     /// # async fn example(client: gocore_etcd_core::Client) -> gocore_etcd_core::Result<()> {
@@ -133,20 +130,12 @@ impl Client {
 
     /// As [`Client::lock`], for a reader or for one of a limited number of holders.
     ///
-    /// All contenders of a lock are in one queue. No contender overtakes an exclusive one, so writers do not starve.
-    /// For the same reason, a holder that requests the lock a second time may deadlock.
+    /// No contender overtakes a writer, so a reader that asks for the lock again can deadlock. See "Readers and
+    /// semaphores" in `docs/locks.md`.
     ///
     /// Without waiting, it sends as many requests as [`Client::lock`]. With a limit of N up to 32, a waiter watches N
-    /// predecessors, and a release makes up to N waiters read the queue. So let many tasks of one program pass a local
-    /// semaphore with the same limit first. With a higher limit, each waiter watches the queue, and only the next one
-    /// reads it.
-    ///
-    /// A reader cannot become a writer: it must unlock first. Each contender obeys its own limit. If limits differ,
-    /// there are never more holders than the highest, and a contender with a higher limit can overtake one with a lower
-    /// limit. Readers count as holders, but obey no limit. The locks of the Go package act as writers.
-    ///
-    /// Waiters with short timeouts can starve each other at an overloaded semaphore, because each counts as ahead while
-    /// it waits. Use [`Client::try_lock_with`] there.
+    /// predecessors, and a release makes up to N waiters read the queue. With a higher limit, each waiter watches the
+    /// queue, and only the next one reads it.
     ///
     /// # Errors
     /// Same as for [`Client::lock`]. InvalidArgument if the limit is 0.
@@ -185,7 +174,8 @@ impl Client {
         }))
     }
 
-    /// Acquires the lock `key` if it has no holder and no waiter, else returns None. Never delays a waiter.
+    /// Acquires the lock `key` if it has no holder and no waiter, else returns None. Never delays a waiter. Keep the
+    /// result in a variable: a test with `is_some()` alone releases the lock at once.
     ///
     /// The arguments are those of [`Client::lock`]. It waits for no other owner; the whole call has the client's
     /// request timeout. If this client has just dropped the lock, the call waits until that release has finished.
@@ -194,13 +184,8 @@ impl Client {
     /// TTL, as for [`Client::lock`].
     ///
     /// # Errors
-    /// - InvalidArgument: `key` or `ttl` is invalid. Nothing was sent.
-    /// - Unavailable, DeadlineExceeded: etcd is unavailable.
-    /// - PermissionDenied, Unauthenticated, ResourceExhausted (the store is full): as etcd reports.
-    /// - Lost: two sessions in a row expired while the call entered the queue. Call again.
-    /// - Closed: the client was closed.
-    ///
-    /// A key that it may have written by then is deleted in the background.
+    /// [Those of any request](crate#errors), and Lost if its lease expired twice while the call entered the queue: call
+    /// again. After an error, a key that it may have written is deleted in the background.
     ///
     /// # Cancel safety
     /// As for [`Client::lock`].
@@ -251,20 +236,15 @@ impl Lock {
         &self.owner
     }
 
-    /// The full key of the lock, `{prefix}/locks/{key}`, without the part that identifies the contender.
+    /// The full key of the lock, `{prefix}/locks/{key}`. It is not stored itself: the keys of the contenders are below
+    /// it.
     pub fn key(&self) -> &str {
         self.owner.key()
     }
 
-    /// The fencing token. It increases strictly from owner to owner of this lock, until the cluster is restored from a
-    /// backup. Pass it to systems that can refuse a lower one.
-    ///
-    /// Holders of a shared lock have different fencing tokens, in order of arrival, and all of them are valid. Each is
-    /// higher than the token of every earlier exclusive owner, and lower than that of every later one.
-    ///
-    /// So a system that checks tokens compares a reader's token with the highest token of a writer, and a writer's with
-    /// the highest of all. Permits are not numbered. Tokens cannot tell a lost permit from one that is still held;
-    /// [`Lock::put`] and [`Lock::guard`] can.
+    /// The fencing token, for other systems that can refuse a lower one. It grows from owner to owner, but a restore
+    /// from a backup can set it back. Holders of a shared lock have different tokens, and all of them are valid. See
+    /// "Fencing tokens" in `docs/locks.md`.
     pub fn token(&self) -> i64 {
         self.owner.token()
     }
@@ -277,8 +257,8 @@ impl Lock {
 
     /// How long the lock stays held if etcd confirms no further renewal. Zero once it is no longer held.
     ///
-    /// The lease is renewed every third of the TTL, so less than half of the TTL means that renewals are overdue. A
-    /// program can then stop its work cleanly before the lock is lost.
+    /// Less than half of the TTL means that renewals are overdue. A program can then stop its work cleanly before the
+    /// lock is lost.
     pub fn remaining(&self) -> Duration {
         self.owner.remaining()
     }
@@ -347,14 +327,14 @@ impl Lock {
         self.owner.put("lock.put", key.into(), value.into(), options).await
     }
 
-    /// Releases the lock. It counts as not held as soon as the call begins. Idempotent: a second call returns the
-    /// result of the first.
+    /// Releases the lock. It counts as not held as soon as the call begins. A second call waits for the same release,
+    /// and returns its result.
     ///
     /// 1 request, 1 proposal.
     ///
     /// # Errors
-    /// Lost when the lock had been lost before. Unavailable or DeadlineExceeded, within the client's request timeout,
-    /// when etcd is unavailable: the lock is then released in the background, and another call waits for that.
+    /// [Those of any request](crate#errors), and Lost if the lock had been lost before. In an outage, the call fails
+    /// within the client's request timeout, and the lock is released in the background.
     ///
     /// # Cancel safety
     /// Safe: when the future is dropped, the lock is released in the background.

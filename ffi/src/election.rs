@@ -3,12 +3,8 @@
 //! Leader election: one leader at a time among the candidates for a key, in order of arrival. Any client can read or
 //! observe who leads.
 //!
-//! A leadership is reported as lost before the server can elect the next leader, under the conditions that the section
-//! Lock names for a lock. Fencing tokens protect beyond these conditions too, and increase from leader to leader.
-//!
-//! Programs that use the Go package go-core/etcd are candidates and observers of the same elections. Do not campaign
-//! for a shorter key ("jobs") while leading a longer one ("jobs/1"): a Go program may wait on "jobs" for every key
-//! below it.
+//! A leadership has the guarantees that the section Lock gives for a lock, with the same exceptions, and the same risk
+//! of a deadlock with nested names. Programs that use the Go package go-core/etcd take part in the same elections.
 //!
 //! A candidate campaigns with an identity, which is any string by which others find it. There are three ways to lead:
 //! gocore_etcd_election_campaign waits until it leads, gocore_etcd_election_candidacy campaigns in the background, and
@@ -110,8 +106,7 @@ impl Candidate {
 /// leaves the queue in the background.
 ///
 /// Ownership: the caller frees `*leadership` and `*err`. Threads: any; blocks. Candidates of one process compete like
-/// candidates on different machines. Errors: INVALID_ARGUMENT; DEADLINE_EXCEEDED; CANCELLED; LOST if the session
-/// expired while waiting, and with it the place in the queue: call again; UNAVAILABLE; CLOSED. Since 0.1.
+/// candidates on different machines. Errors: those of gocore_etcd_lock_acquire. Since 0.1.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_election_campaign(
     client: *mut gocore_etcd_client,
@@ -142,7 +137,7 @@ pub extern "C" fn gocore_etcd_election_campaign(
 /// is the default. Each request takes at most the client's request timeout.
 ///
 /// Ownership: the caller frees `*leadership` and `*err`. Threads: any; blocks for a few requests, but does not wait for
-/// other leaders. Errors: INVALID_ARGUMENT; UNAVAILABLE, DEADLINE_EXCEEDED if etcd is unavailable; CLOSED. Since 0.1.
+/// other leaders. Errors: those of gocore_etcd_lock_try_acquire. Since 0.1.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_election_try_campaign(
     client: *mut gocore_etcd_client,
@@ -172,9 +167,8 @@ pub extern "C" fn gocore_etcd_election_try_campaign(
 ///
 /// `timeout_ms`: at most the client's request timeout, which 0 selects. Cost: one request, no proposal.
 ///
-/// Ownership: the caller frees `*leader` and `*err`. Threads: any; blocks. Errors: INVALID_ARGUMENT; MALFORMED, with
-/// the key, if the leader's identity is not UTF-8, because other programs may write any bytes; UNAVAILABLE,
-/// DEADLINE_EXCEEDED if etcd is unavailable; PERMISSION_DENIED; CLOSED. Since 0.1.
+/// Ownership: the caller frees `*leader` and `*err`. Threads: any; blocks. Errors: those of any request; MALFORMED,
+/// with the key, if the leader's identity is not UTF-8, because other programs may write any bytes. Since 0.1.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_election_leader(
     client: *mut gocore_etcd_client,

@@ -2,25 +2,18 @@
 //!
 //! Distributed locks: one owner at a time, granted in order of arrival, with a fencing token.
 //!
+//! A lock is reported as lost before etcd can give it to the next owner. That can fail if clocks run at different
+//! rates, etcd's gRPC proxy delays responses, or the lock ends early in etcd, as by a revoke. Even then, etcd refuses
+//! the former owner's guarded writes, except after a restore from a backup. See "One owner at a time" in
+//! docs/errors.md.
+//!
 //! With `shared` or `limit` in the options, readers or a limited number of holders share a lock. The plain lock is then
-//! the writer. All are in one queue, and no contender passes a writer.
+//! the writer. See "Readers and semaphores" in docs/locks.md.
 //!
-//! A lock is reported as lost before the server can give it to the next contender. This holds while clocks run at the
-//! same rate within the margin (2 % of the TTL, at least 50 ms, at most 500 ms) and the server keeps its leases: no
-//! revoke, delete or restore by hand, and etcd 3.4.38, 3.5.23, 3.6.5 or newer. Beyond these conditions the fencing
-//! token protects: guarded writes to etcd always, other systems if they check it. Tokens increase from owner to owner
-//! until the cluster is restored from a backup; then they start over.
+//! A lock is not reentrant: a holder that asks for it again waits for itself. So can a reader, if a writer waits.
 //!
-//! Programs that use the Go package go-core/etcd contend for the same locks. Do not take a lock with a shorter name
-//! ("jobs") while holding one with a longer name ("jobs/1"): a Go program may wait on "jobs" for every key below it.
-//!
-//! An outage is survived for certain only if it lasts at most half of the TTL, including the time to reconnect: the
-//! last renewal may be more than a third of the TTL old when it begins. Waiters with short timeouts can starve each
-//! other at an overloaded semaphore, because each counts as ahead while it waits. Use gocore_etcd_lock_try_acquire
-//! there.
-//!
-//! A crowded semaphore costs many requests, so let the threads or tasks of one program pass a local semaphore with the
-//! same limit first. Each contender obeys its own limit, so a limit can change during a deployment.
+//! Do not take "jobs" while you hold a nested name such as "jobs/1": that can deadlock with Go programs. See "Together
+//! with Go" in docs/storage-format.md.
 
 pub mod callbacks;
 pub mod contenders;
@@ -55,7 +48,8 @@ pub struct gocore_etcd_lock_options {
     /// Set by GOCORE_ETCD_LOCK_OPTIONS_INIT.
     pub struct_size: usize,
     /// How long after this process dies or loses its network the next contender can acquire the lock. 0 is the default
-    /// of 30 s; anything else is rounded up to whole seconds, and what the server grants counts.
+    /// of 30 s; anything else is rounded up to whole seconds, and what the server grants counts. It also limits the
+    /// outage that the lock survives. See "Choosing a TTL" in docs/locks.md.
     pub ttl_ms: i64,
     /// 1: try only once. If another client holds the lock or waits for it, the call fails with DEADLINE_EXCEEDED at
     /// once. 0: wait for the lock.
@@ -123,8 +117,9 @@ impl LockRequest {
 /// background.
 ///
 /// Ownership: the caller frees `*lock` and `*err`. Threads: any; blocks. Threads of one process exclude each other as
-/// machines do. Errors: INVALID_ARGUMENT; DEADLINE_EXCEEDED; CANCELLED; LOST if the session expired while waiting, and
-/// with it the place in the queue: call again; UNAVAILABLE; CLOSED. Since 0.1.
+/// machines do. Errors: those of any request; DEADLINE_EXCEEDED if others held it until the timeout, or etcd did not
+/// answer; CANCELLED; LOST if its lease expired while waiting, and with it the place in the queue: call again.
+/// Since 0.1.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_lock_acquire(
     client: *mut gocore_etcd_client,
@@ -153,7 +148,7 @@ pub extern "C" fn gocore_etcd_lock_acquire(
 /// be NULL. `timeout_ms`: 0 is the default. Each request takes at most the client's request timeout.
 ///
 /// Ownership: the caller frees `*lock` and `*err`. Threads: any; blocks for a few requests, but does not wait for other
-/// owners. Errors: INVALID_ARGUMENT; UNAVAILABLE, DEADLINE_EXCEEDED if etcd is unavailable; CLOSED. Since 0.1.
+/// owners. Errors: those of any request; LOST if its lease expired meanwhile: call again. Since 0.1.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_lock_try_acquire(
     client: *mut gocore_etcd_client,
@@ -177,8 +172,8 @@ pub extern "C" fn gocore_etcd_lock_try_acquire(
     })
 }
 
-/// The full key of the lock in etcd, without the part that identifies the contender, for reading and watching keys. The
-/// functions for locks take the key below the prefix.
+/// The full key of the lock. It is not stored itself: to read or watch the contenders, use this key and a slash as a
+/// prefix. The functions for locks take the key below the client's prefix.
 ///
 /// Ownership: a string that lives as long as `lock`; NULL if `lock` is NULL. Threads: any. Errors: none. Since 0.1.
 #[unsafe(no_mangle)]
@@ -186,11 +181,9 @@ pub extern "C" fn gocore_etcd_lock_key(lock: *const gocore_etcd_lock) -> *const 
     read_handle_or(lock, std::ptr::null(), |lock| lock.0.key.as_ptr())
 }
 
-/// The fencing token. It increases strictly from owner to owner of this lock, until the cluster is restored from a
-/// backup. Pass it to systems that can refuse a lower one. Holders of a shared lock have different tokens, in order
-/// of arrival, and all of them are valid. So a system that checks tokens stores two numbers: the highest token of a
-/// writer, and the highest of all. It refuses a reader whose token is below the first, and a writer whose token is
-/// below the second.
+/// The fencing token, for other systems that can refuse a lower one. It grows from owner to owner, but a restore from a
+/// backup can set it back. Holders of a shared lock have different tokens, and all of them are valid. See "Fencing
+/// tokens" in docs/locks.md.
 ///
 /// Ownership: borrows `lock`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.1.
 #[unsafe(no_mangle)]
@@ -246,14 +239,13 @@ pub extern "C" fn gocore_etcd_lock_wait_lost(
     ffi_call(op, err, || loss::wait_lost(op, handle(op, "lock", lock)?, timeout_ms, cancel))
 }
 
-/// Releases the lock. It counts as not held as soon as the call begins. Idempotent: a second call returns the result of
-/// the first. The handle must still be freed.
+/// Releases the lock. It counts as not held as soon as the call begins. A second call waits for the same release, and
+/// returns its result. The handle must still be freed.
 ///
 /// `timeout_ms`: at most the client's request timeout, which 0 selects.
 ///
-/// Ownership: borrows `lock`; the caller frees `*err`. Threads: any; blocks for one request. Errors: INVALID_ARGUMENT;
-/// LOST if it had been lost before; UNAVAILABLE or DEADLINE_EXCEEDED if etcd is unavailable: the lock is then released
-/// in the background, and another call waits for that; CLOSED. Since 0.1.
+/// Ownership: borrows `lock`; the caller frees `*err`. Threads: any; blocks for one request. Errors: those of any
+/// request; LOST if it had been lost before. After an outage, the lock is released in the background. Since 0.1.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_lock_unlock(
     lock: *mut gocore_etcd_lock,

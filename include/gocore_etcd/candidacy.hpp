@@ -44,8 +44,8 @@ public:
     /// Takes ownership of a handle of the C interface.
     explicit Candidacy(gocore_etcd_candidacy *handle) noexcept : handle_(handle) {}
 
-    /// The full key of the election in etcd, for Kv; lives as long as the candidacy. The client's functions for
-    /// elections take the key without the client's prefix.
+    /// The full key of the election, which is not stored itself. Lives as long as the candidacy. See
+    /// gocore_etcd_candidacy_key.
     std::string_view key() const noexcept { return detail::view(gocore_etcd_candidacy_key(handle_.get())); }
     /// The current state.
     Standing state() const noexcept { return static_cast<Standing>(gocore_etcd_candidacy_state(handle_.get())); }
@@ -57,20 +57,21 @@ public:
     int64_t token() const noexcept { return gocore_etcd_candidacy_token(handle_.get()); }
     /// Whether it leads now. Never waits.
     bool is_leader() const noexcept { return gocore_etcd_candidacy_is_leader(handle_.get()); }
-    /// The leadership while it leads. Resigning it ends the candidacy; destroying it does not.
+    /// The leadership while it leads. Resigning it ends the candidacy; destroying it does not. If you keep it, it keeps
+    /// leading after the Candidacy is destroyed. See gocore_etcd_candidacy_leadership.
     std::optional<Leadership> leadership() const noexcept
     {
         return detail::adopt<Leadership>(gocore_etcd_candidacy_leadership(handle_.get()));
     }
-    /// Ends the candidacy: releases the leadership, or leaves the queue. False on an error. It takes at most the
-    /// client's request timeout.
+    /// Ends the candidacy: releases the leadership, or leaves the queue. False on an error. See
+    /// gocore_etcd_candidacy_resign.
     bool resign(Timeout timeout, Error &error) const noexcept
     {
         return gocore_etcd_candidacy_resign(handle_.get(), timeout.for_request(), detail::ErrorOut(error)) ==
                GOCORE_ETCD_STATUS_OK;
     }
-    /// As resign, without blocking. `handler(Error)` runs exactly once with the result, possibly before this returns.
-    /// False on an error; then the handler never runs.
+    /// As resign, without blocking. `handler(Error)` receives the result. False on an error. See
+    /// gocore_etcd_candidacy_resign_async.
     template <typename Handler> bool resign_async(Timeout timeout, Handler &&handler, Error &error) const noexcept
     {
         return detail::call_async(std::forward<Handler>(handler), error, [&](auto... callback) {

@@ -31,8 +31,7 @@ public:
         const char *identity = gocore_etcd_leader_identity(handle_.get(), &len);
         return {identity, len};
     }
-    /// The leader's fencing token. It is higher than that of every earlier leader, until the cluster is restored from a
-    /// backup.
+    /// The leader's fencing token. See gocore_etcd_leader_token.
     int64_t token() const noexcept { return gocore_etcd_leader_token(handle_.get()); }
     /// The revision at which the identity was written.
     int64_t revision() const noexcept { return gocore_etcd_leader_revision(handle_.get()); }

@@ -22,11 +22,11 @@ public:
     /// Takes ownership of a handle of the C interface.
     explicit Leadership(gocore_etcd_leadership *handle) noexcept : Losable(handle) {}
 
-    /// The full key of the election in etcd, for Kv; lives as long as the leadership. Client::leader and
-    /// Client::observe take the key below the prefix; the functions leader and observe of this class need no key.
+    /// The full key of the election, which is not stored itself. Lives as long as the leadership. See
+    /// gocore_etcd_leadership_key.
     std::string_view key() const noexcept { return detail::view(gocore_etcd_leadership_key(handle_.get())); }
-    /// The fencing token. It increases strictly from leader to leader of this key, until the cluster is restored from a
-    /// backup.
+    /// The fencing token. It grows from leader to leader, but a restore from a backup can set it back. See
+    /// gocore_etcd_leadership_token.
     int64_t token() const noexcept { return gocore_etcd_leadership_token(handle_.get()); }
     /// Whether this leadership is held. This is a wait-free read. Once false, it stays false.
     bool is_leader() const noexcept { return gocore_etcd_leadership_is_leader(handle_.get()); }
@@ -43,16 +43,15 @@ public:
             return std::string(detail::view(text));
         });
     }
-    /// Changes the identity that others see. The leadership and its fencing token stay the same. False on an error. It
-    /// takes at most the client's request timeout.
+    /// Changes the identity that others see. False on an error. See gocore_etcd_leadership_proclaim.
     bool proclaim(const std::string &identity, Timeout timeout, Error &error) const noexcept
     {
         const char *text = c_identity(identity, error);
         return text != nullptr && gocore_etcd_leadership_proclaim(handle_.get(), text, timeout.for_request(),
                                                                   detail::ErrorOut(error)) == GOCORE_ETCD_STATUS_OK;
     }
-    /// As proclaim, without blocking. `handler(Error)` runs exactly once with the result, possibly before this returns.
-    /// False on an error; then the handler never runs. Proclamations are applied in the order of the calls.
+    /// As proclaim, without blocking. `handler(Error)` receives the result. False on an error. See
+    /// gocore_etcd_leadership_proclaim_async.
     template <typename Handler>
     bool proclaim_async(const std::string &identity, Timeout timeout, Handler &&handler, Error &error) const noexcept
     {
@@ -62,14 +61,14 @@ public:
                                                          detail::ErrorOut(error));
         });
     }
-    /// Releases the leadership. False on an error. It takes at most the client's request timeout.
+    /// Releases the leadership. False on an error. See gocore_etcd_leadership_resign.
     bool resign(Timeout timeout, Error &error) const noexcept
     {
         return gocore_etcd_leadership_resign(handle_.get(), timeout.for_request(), detail::ErrorOut(error)) ==
                GOCORE_ETCD_STATUS_OK;
     }
-    /// As resign, without blocking. `handler(Error)` runs exactly once with the result, possibly before this returns.
-    /// False on an error; then the handler never runs.
+    /// As resign, without blocking. `handler(Error)` receives the result. False on an error. See
+    /// gocore_etcd_leadership_resign_async.
     template <typename Handler> bool resign_async(Timeout timeout, Handler &&handler, Error &error) const noexcept
     {
         return detail::call_async(std::forward<Handler>(handler), error, [&](auto... callback) {
@@ -77,16 +76,16 @@ public:
                                                        detail::ErrorOut(error));
         });
     }
-    /// Writes a key if this leadership is still held when etcd applies the write. Returns the revision.
+    /// Writes a key if this leadership is still held when etcd applies the write. Returns the revision. See
+    /// gocore_etcd_leadership_put.
     int64_t put(std::string_view key, std::string_view value, const PutOptions &options, Error &error) const noexcept
     {
         return detail::put(key, value, options, [&](auto... args) {
             gocore_etcd_leadership_put(handle_.get(), args..., detail::ErrorOut(error));
         });
     }
-    /// As put, without blocking. `handler(int64_t revision, Error)` runs exactly once with the result, possibly before
-    /// this returns. False on an error; then the handler never runs. Writes that are in flight at the same time may be
-    /// applied in any order, and one fails with LOST if you resign meanwhile.
+    /// As put, without blocking. `handler(int64_t revision, Error)` receives the result. False on an error. Writes in
+    /// flight may be applied in any order. See gocore_etcd_leadership_put_async.
     template <typename Handler>
     bool put_async(std::string_view key, std::string_view value, const PutOptions &options, Handler &&handler,
                    Error &error) const noexcept
@@ -95,9 +94,8 @@ public:
             return gocore_etcd_leadership_put_async(handle_.get(), args..., detail::ErrorOut(error));
         });
     }
-    /// Returns the current leader of this election, which may be this or another candidate. It also works after the
-    /// leadership has ended. Empty if there is no leader, and on an error. It takes at most the client's request
-    /// timeout.
+    /// Returns the current leader of this election. Empty if there is no leader, and on an error. See
+    /// gocore_etcd_leadership_leader.
     std::optional<Leader> leader(Timeout timeout, Error &error) const noexcept
     {
         gocore_etcd_leader *leader = nullptr;

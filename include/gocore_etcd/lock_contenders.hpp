@@ -28,7 +28,7 @@ struct Contender {
     /// The fencing token that it has, or will have once it holds.
     int64_t token = 0;
     int64_t lease = 0;
-    /// Its process, and when its session started. Empty or 0 if unknown, as for programs that use the Go package
+    /// Its process, and when its lease was granted. Empty or 0 if unknown, as for programs that use the Go package
     /// go-core/etcd.
     std::string host, program;
     int64_t pid = 0;
@@ -78,8 +78,8 @@ std::vector<Contender> contenders_of(const gocore_etcd_contender_listing *listin
 /// The functions of Client that list contenders.
 template <typename Client> class WithContenders {
 public:
-    /// Lists who holds the lock `name` or leads the election `name`, and who waits, in order of arrival. If both exist,
-    /// the contenders of the lock come first. Each request takes at most the client's request timeout.
+    /// Lists who holds the lock `name` or leads the election `name`, and who waits, in order of arrival. See
+    /// gocore_etcd_contenders_list.
     std::vector<Contender> contenders(const std::string &name, Timeout timeout, Error &error) const noexcept
     {
         const char *text = detail::c_name(name, error);
@@ -91,8 +91,8 @@ public:
             return {};
         return detail::catch_oom(error, [&] { return detail::contenders_of(listing); });
     }
-    /// As contenders, without blocking. `handler(std::vector<Contender>, Error)` runs exactly once with the result,
-    /// possibly before this returns. False on an error; then the handler never runs.
+    /// As contenders, without blocking. `handler(std::vector<Contender>, Error)` receives the result. False on an
+    /// error. See gocore_etcd_contenders_list_async.
     template <typename Handler>
     bool contenders_async(const std::string &name, Timeout timeout, Handler &&handler, Error &error) const noexcept
     {

@@ -1,5 +1,4 @@
-// Jobs that start once in a period, on whichever host asks first. What is guaranteed under which conditions: see the
-// section "Jobs" of gocore_etcd.h.
+// Jobs that start once in a period, on whichever host asks first. See "Further guarantees" in docs/errors.md.
 #ifndef GOCORE_ETCD_LOCK_JOB_HPP
 #define GOCORE_ETCD_LOCK_JOB_HPP
 
@@ -16,7 +15,7 @@ GOCORE_ETCD_BEGIN
 struct OnceOptions {
     /// The job is due at each multiple of this period since 1970 in UTC.
     Duration every = {};
-    /// The due time that the call is for. All hosts must pass the same time, to the millisecond.
+    /// The due time that the call is for, at most 24 hours ahead. All hosts must pass the same, to the millisecond.
     std::chrono::system_clock::time_point due = {};
     /// The TTL of the run's lock, as in LockOptions.
     Duration ttl = {};
@@ -41,8 +40,7 @@ public:
     const Lock &lock() const noexcept { return lock_; }
 
     /// Records that the run has succeeded, and releases the lock. False on an error. Of several calls of finish and
-    /// fail, the first one counts. After a timeout, the result is written in the background while the lock is held. A
-    /// long timeout, or `wait_forever`, outlasts an outage until the lock is lost.
+    /// fail, the first one counts. See gocore_etcd_run_finish.
     bool finish(Timeout timeout, Error &error) const noexcept { return end(nullptr, timeout, error); }
     /// Records that the run has failed, and releases the lock. False on an error. No `reason` is refused: it ends at
     /// its first NUL, and bytes that are not UTF-8 are replaced.
@@ -50,8 +48,8 @@ public:
     {
         return end(reason.c_str(), timeout, error);
     }
-    /// As finish, without blocking. `handler(Error)` runs exactly once with the result, possibly before this returns.
-    /// False on an error; then the handler never runs.
+    /// As finish, without blocking. `handler(Error)` receives the result. False on an error. See
+    /// gocore_etcd_run_finish_async.
     template <typename Handler> bool finish_async(Timeout timeout, Handler &&handler, Error &error) const noexcept
     {
         return end_async(nullptr, timeout, std::forward<Handler>(handler), error);
@@ -172,9 +170,10 @@ std::vector<Job> jobs_of(const gocore_etcd_job_listing *listing)
 /// The functions of Client for jobs.
 template <typename Client> class WithJobs {
 public:
-    /// Starts the job `name` if no host has started it in this period. Empty if one has, while an earlier run or
-    /// another client holds the lock `name`, and on an error. It takes at most the client's request timeout. If the
-    /// response to its claim of the period is lost, the client recognizes its own claim.
+    /// Starts the job `name` if no host has started it in this period. Empty if one has, while the lock `name` is
+    /// taken, and on an error. Keep the result, as in `if (auto run = client.once(name, options))`: a temporary unlocks
+    /// before the body of the `if` runs. Stop the work if the run's lock is lost, or runs can overlap. See
+    /// gocore_etcd_job_once.
     [[nodiscard]] std::optional<JobRun> once(const std::string &name, const OnceOptions &options,
                                           Error &error) const noexcept
     {
@@ -186,8 +185,8 @@ public:
                                  detail::ErrorOut(error));
         return detail::adopt<JobRun>(run);
     }
-    /// As once, without blocking. `handler(std::optional<JobRun>, Error)` runs exactly once with the result, possibly
-    /// before this returns. False on an error; then the handler never runs.
+    /// As once, without blocking. `handler(std::optional<JobRun>, Error)` receives the result. False on an error. See
+    /// gocore_etcd_job_once_async.
     template <typename Handler>
     bool once_async(const std::string &name, const OnceOptions &options, Handler &&handler, Error &error) const noexcept
     {
@@ -201,7 +200,7 @@ public:
                                               detail::ErrorOut(error));
         });
     }
-    /// The last run of each job, sorted by name. Each request takes at most the client's request timeout.
+    /// The last run of each job, sorted by name. See gocore_etcd_jobs_list.
     std::vector<Job> jobs(Timeout timeout, Error &error) const noexcept
     {
         gocore_etcd_job_listing *listing = nullptr;
@@ -211,8 +210,8 @@ public:
             return {};
         return detail::catch_oom(error, [&] { return detail::jobs_of(listing); });
     }
-    /// As jobs, without blocking. `handler(std::vector<Job>, Error)` runs exactly once with the result, possibly before
-    /// this returns. False on an error; then the handler never runs.
+    /// As jobs, without blocking. `handler(std::vector<Job>, Error)` receives the result. False on an error. See
+    /// gocore_etcd_jobs_list_async.
     template <typename Handler> bool jobs_async(Timeout timeout, Handler &&handler, Error &error) const noexcept
     {
         const auto start = [&](auto... callback) {

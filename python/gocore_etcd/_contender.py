@@ -32,4 +32,4 @@ class Contender:
     pid: int
     """The id of its process. 0 if it is unknown."""
     since: datetime | None
-    """When its session (the lease that it uses) started, by the clock of its host."""
+    """When its lease was granted, by the clock of its host. A client's locks of one TTL share a lease."""

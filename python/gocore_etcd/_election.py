@@ -14,8 +14,7 @@ class Leader:
     identity: str
     """What the leader proclaimed last; before that, the identity it campaigned with."""
     token: int
-    """Its fencing token. It is higher than that of every earlier leader, until the cluster is restored from a
-    backup."""
+    """Its fencing token: see :attr:`Leadership.token`."""
     revision: int
     """The revision at which ``identity`` was written."""
 

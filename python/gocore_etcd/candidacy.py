@@ -65,12 +65,9 @@ class Candidacy(CandidacyBase, Releasable):
 
         It no longer leads as soon as the call starts.
 
-        The call takes at most the client's ``request_timeout``, also with a longer ``timeout``.
-
-        Raises:
-            UnavailableError: it led and etcd is unavailable. The leadership is then released in the background, and
-                another call waits for that.
-
+        The call takes at most the client's ``request_timeout``, also with a longer ``timeout``. If it led and etcd is
+        unavailable, it raises UnavailableError or DeadlineExceededError. The leadership is then released in the
+        background, and another call waits for that.
         """
         run_sync(self._release(timeout))
 
@@ -113,7 +110,7 @@ class WithCandidacies(ClientBase):
             handler: called with each state on a daemon thread, one at a time and in order, like an iteration. It may
                 block. Exceptions are logged. Resigned is the last state.
 
-        Never waits. If a campaign fails because etcd is unavailable, it is tried again after at most 2 s.
+        Never waits. A campaign that fails is tried again.
 
         """
         return Candidacy(self, start_candidacy(self, key, identity, ttl), handler)

@@ -10,8 +10,7 @@ use crate::protocol::kv_client::KeyValue;
 pub struct Leader {
     /// What the leader proclaimed last; before that, the identity it campaigned with.
     pub identity: String,
-    /// The leader's fencing token, which is the create revision of its key. It is higher than that of every earlier
-    /// leader, until the cluster is restored from a backup.
+    /// The leader's [fencing token](crate::Leadership::token), which is the create revision of its key.
     pub token: i64,
     /// The revision at which `identity` was written.
     pub revision: i64,
@@ -40,8 +39,8 @@ impl Client {
     /// nested name (`jobs/1` below `jobs`).
     ///
     /// # Errors
-    /// InvalidArgument for `key`. Malformed, with the key, when the leader's identity is not UTF-8, because other
-    /// programs may write any bytes. Unavailable, DeadlineExceeded, PermissionDenied, Unauthenticated, Closed.
+    /// [Those of any request](crate#errors), and Malformed, with the key, if the leader's identity is not UTF-8. Other
+    /// programs may write any bytes.
     ///
     /// # Cancel safety
     /// Safe.

@@ -38,7 +38,8 @@ impl Leadership {
         &self.owner
     }
 
-    /// The full key of the election, `{prefix}/elections/{key}`, without the candidate's part.
+    /// The full key of the election, `{prefix}/elections/{key}`. It is not stored itself: the keys of the candidates
+    /// are below it.
     pub fn key(&self) -> &str {
         self.owner.key()
     }
@@ -48,30 +49,22 @@ impl Leadership {
         locked(&self.identity).clone()
     }
 
-    /// The fencing token. It increases strictly from leader to leader of this key, until the cluster is restored from a
-    /// backup. Pass it to systems that can refuse a lower one.
+    /// The fencing token, which grows from leader to leader as [`Lock::token`](crate::Lock::token) does.
     pub fn token(&self) -> i64 {
         self.owner.token()
     }
 
-    /// Whether this leadership is held. This is a wait-free read that compares clocks itself: a process that was
-    /// stopped for longer than the TTL sees false in its first read. Once false, it stays false.
+    /// Whether this leadership is held, as [`Lock::is_held`](crate::Lock::is_held). Once false, it stays false.
     pub fn is_leader(&self) -> bool {
         self.owner.is_held()
     }
 
-    /// How long this leadership stays held if etcd confirms no further renewal. Zero once it is no longer held.
-    ///
-    /// The lease is renewed every third of the TTL, so less than half of the TTL means that renewals are overdue. A
-    /// program can then stop its work cleanly before the leadership is lost.
+    /// How long it stays held if etcd confirms no further renewal, as [`Lock::remaining`](crate::Lock::remaining).
     pub fn remaining(&self) -> Duration {
         self.owner.remaining()
     }
 
-    /// A future that completes when this leadership is no longer held, because it was lost or resigned. Any number of
-    /// tasks may wait.
-    ///
-    /// After the machine was suspended, it may complete up to 1 s after the resume; [`Leadership::is_leader`] is exact.
+    /// A future that completes when this leadership is lost or resigned, as [`Lock::lost`](crate::Lock::lost).
     ///
     /// # Cancel safety
     /// Safe.
@@ -79,9 +72,8 @@ impl Leadership {
         self.owner.ended()
     }
 
-    /// A future that completes when this leadership is no longer held: true if it was lost, false if it was released
-    /// (by [`Leadership::resign`], by dropping it, by closing the client). For handlers that must not run after a
-    /// normal release.
+    /// A future that completes with true if this leadership is lost, and with false if it is released, as
+    /// [`Lock::loss`](crate::Lock::loss).
     ///
     /// # Cancel safety
     /// Safe.
@@ -106,9 +98,7 @@ impl Leadership {
     /// 1 request, 1 proposal.
     ///
     /// # Errors
-    /// Lost when the leadership is not held, according to this client or to etcd. Nothing was written then, unless
-    /// [`maybe_applied`](crate::Error::maybe_applied) is set: the leadership was lost while the response was awaited.
-    /// Otherwise the errors of a put.
+    /// Same as for [`Lock::put`](crate::Lock::put): Lost if the leadership is not held.
     ///
     /// # Cancel safety
     /// When the future is dropped, the write may or may not be applied.
@@ -138,10 +128,9 @@ impl Leadership {
     /// 1 request, 1 proposal; one more after a proclamation that failed, or when another client has written the key.
     ///
     /// # Errors
-    /// InvalidArgument for `identity`, as for [`Client::campaign`]. Lost when this leadership is no longer held.
-    /// Unavailable or DeadlineExceeded, within the client's request timeout, when etcd is unavailable. If
-    /// [`maybe_applied`](crate::Error::maybe_applied) is set, other clients may see the new identity now or later,
-    /// until the next proclamation replaces it. An older identity never overwrites a newer one.
+    /// [Those of any request](crate#errors), within the client's request timeout, and Lost if this leadership is no
+    /// longer held. If [`maybe_applied`](crate::Error::maybe_applied) is set, other clients may see the new identity
+    /// now or later, until the next proclamation replaces it. An older identity never overwrites a newer one.
     ///
     /// # Cancel safety
     /// When the future is dropped, the new identity may or may not be applied, until the next proclamation.
@@ -161,14 +150,13 @@ impl Leadership {
     }
 
     /// Releases the leadership, and the next candidate leads at once. The leadership counts as not held as soon as the
-    /// call begins. Idempotent: a second call returns the result of the first.
+    /// call begins. A second call waits for the same release, and returns its result.
     ///
     /// 1 request, 1 proposal.
     ///
     /// # Errors
-    /// Lost when the leadership had been lost before. Unavailable or DeadlineExceeded, within the client's request
-    /// timeout, when etcd is unavailable: the leadership is then released in the background, and another call waits for
-    /// that.
+    /// [Those of any request](crate#errors), and Lost if the leadership had been lost before. In an outage, the call
+    /// fails within the client's request timeout, and the leadership is released in the background.
     ///
     /// # Cancel safety
     /// Safe: when the future is dropped, the leadership is released in the background.

@@ -47,8 +47,11 @@ impl Observation {
     /// The first call returns the current leader, each further call waits for a change. None means that there is no
     /// leader. A proclamation is a change with the same fencing token.
     ///
-    /// Leaders are returned in the order in which they led. Leaders that no longer lead may be skipped if the caller
-    /// was slow or etcd was unavailable. The call waits indefinitely, also while etcd is unavailable.
+    /// Leaders are returned in the order in which they led, but some may be skipped if the caller was slow or etcd was
+    /// unavailable. A restore from a backup can break the order, or leave the observer with a wrong leader. See "No
+    /// missed changes" in `docs/errors.md`.
+    ///
+    /// The call waits indefinitely, also while etcd is unavailable.
     ///
     /// # Errors
     /// - Closed: the client was closed. No further change follows.

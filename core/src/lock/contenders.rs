@@ -11,10 +11,10 @@ impl Client {
     /// Lists who holds the lock `name` or leads the election `name`, and who waits, in order of arrival. If both exist,
     /// the contenders of the lock come first. If the user may read only locks or only elections, those are listed.
     ///
-    /// Costs 2 requests and no Raft proposal, and 1 request for each 100 sessions (shared leases) of the contenders.
+    /// Costs 2 requests and no Raft proposal, and 1 request for each 100 leases of the contenders.
     ///
     /// # Errors
-    /// InvalidArgument for `name`. Unavailable, DeadlineExceeded, PermissionDenied, Unauthenticated, Closed.
+    /// [Those of any request](crate#errors).
     ///
     /// # Cancel safety
     /// Safe.

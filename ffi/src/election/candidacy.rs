@@ -29,8 +29,8 @@ use crate::election::{Candidate, gocore_etcd_election_options};
 pub const GOCORE_ETCD_CANDIDACY_WAITING: i32 = 1;
 /// It leads.
 pub const GOCORE_ETCD_CANDIDACY_LEADING: i32 = 2;
-/// It was in the queue or led, and no longer does: its session expired because etcd was unreachable for a TTL, or
-/// another client deleted its key. It enters the queue again, at the end, as soon as it can.
+/// It was in the queue or led, and no longer does: its lease expired because etcd was unreachable for a TTL, or another
+/// client deleted its key. It enters the queue again, at the end, as soon as it can.
 pub const GOCORE_ETCD_CANDIDACY_LOST: i32 = 3;
 /// It has ended, because it resigned or its client was closed. No other state follows.
 pub const GOCORE_ETCD_CANDIDACY_RESIGNED: i32 = 4;
@@ -81,10 +81,10 @@ pub type gocore_etcd_candidacy_callback = Option<
 /// Campaigns for the leadership of `key` in the background. `*candidacy` is the candidacy, and `callback` (which may be
 /// NULL) receives its state.
 ///
-/// `key`, `identity` and `options` are those of gocore_etcd_election_campaign. A campaign that fails is tried again
-/// after at most 2 s. A slow callback may miss states, but between two leaderships it always receives one without
-/// leadership. After RESIGNED it is not called again. gocore_etcd_client_close resigns, and no callback begins after
-/// that. `user_free` runs when everything has ended.
+/// `key`, `identity` and `options` are those of gocore_etcd_election_campaign. A campaign that fails is tried again. A
+/// slow callback may miss states, but between two leaderships it always receives one without leadership. After RESIGNED
+/// it is not called again. gocore_etcd_client_close resigns, and no callback begins after that. `user_free` runs when
+/// everything has ended.
 ///
 /// Cost: that of gocore_etcd_election_campaign, plus one read to count the candidates ahead when there are any. It
 /// sends nothing while it waits.
@@ -167,8 +167,7 @@ fn read_or<T: Copy>(candidacy: *const gocore_etcd_candidacy, fallback: T, select
     })
 }
 
-/// The full key of the election in etcd, without the candidate's part, for reading and watching keys. The functions for
-/// elections take the key below the prefix.
+/// The full key of the election, as gocore_etcd_leadership_key returns it.
 ///
 /// Ownership: a string that lives as long as `candidacy`; NULL if `candidacy` is NULL. Threads: any. Errors: none.
 /// Since 0.1.
@@ -241,8 +240,8 @@ pub extern "C" fn gocore_etcd_candidacy_leadership(
 /// `timeout_ms`: at most the client's request timeout, which 0 selects.
 ///
 /// Ownership: borrows `candidacy`; the caller frees `*err`. Threads: any; blocks for one request if it led. Errors:
-/// INVALID_ARGUMENT; UNAVAILABLE or DEADLINE_EXCEEDED if etcd is unavailable: the leadership is then released in the
-/// background, and another call waits for that; CLOSED. Since 0.1.
+/// those of any request. After an outage, the leadership is released in the background, and another call waits for
+/// that. Since 0.1.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_candidacy_resign(
     candidacy: *mut gocore_etcd_candidacy,

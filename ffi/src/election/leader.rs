@@ -42,8 +42,7 @@ pub extern "C" fn gocore_etcd_leader_identity(leader: *const gocore_etcd_leader,
     read_handle_or(leader, ptr::null(), |leader| leader.0.identity.as_ptr_and_len(&len))
 }
 
-/// The leader's fencing token. It is higher than that of every earlier leader, until the cluster is restored from a
-/// backup.
+/// The leader's fencing token: see gocore_etcd_leadership_token.
 ///
 /// Ownership: borrows `leader`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.1.
 #[unsafe(no_mangle)]

@@ -18,9 +18,9 @@ use crate::common::releasable;
 use crate::election::leader::gocore_etcd_leader;
 use crate::kv::{Put, gocore_etcd_put_options};
 
-/// The full key of the election in etcd, without the candidate's part, for reading and watching keys. The functions for
-/// elections take the key below the prefix, so they would treat this one as another election.
-/// gocore_etcd_leadership_leader and gocore_etcd_leadership_observe need no key.
+/// The full key of the election. It is not stored itself: to read or watch the candidates, use this key and a slash as
+/// a prefix. The functions for elections take the key below the client's prefix, so they would treat this one as
+/// another election.
 ///
 /// Ownership: a string that lives as long as `leadership`; NULL if `leadership` is NULL. Threads: any. Errors: none.
 /// Since 0.1.
@@ -50,8 +50,7 @@ pub extern "C" fn gocore_etcd_leadership_identity(
     })
 }
 
-/// The fencing token. It increases strictly from leader to leader of this key, until the cluster is restored from a
-/// backup. Pass it to systems that can refuse a lower one.
+/// The fencing token, which grows from leader to leader as gocore_etcd_lock_token does.
 ///
 /// Ownership: borrows `leadership`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.1.
 #[unsafe(no_mangle)]
@@ -68,8 +67,7 @@ pub extern "C" fn gocore_etcd_leadership_is_leader(leadership: *const gocore_etc
     read_handle_or(leadership, false, |leadership| leadership.0.is_held("leadership.is_leader"))
 }
 
-/// For how many milliseconds the leadership stays held if etcd confirms no further renewal. 0 once it is no longer
-/// held. Less than half of the TTL means that renewals are overdue.
+/// For how many milliseconds it stays held if etcd confirms no further renewal, as gocore_etcd_lock_remaining.
 ///
 /// Ownership: borrows `leadership`; returns 0 if it is NULL. Threads: any; never waits. Errors: none; 0 in a forked
 /// child. Since 0.3.
@@ -90,9 +88,7 @@ pub extern "C" fn gocore_etcd_leadership_loss_reason(leadership: *const gocore_e
 
 /// Waits until this leadership is no longer held, because it was lost or resigned.
 ///
-/// Returns GOCORE_ETCD_STATUS_OK when that has happened, and GOCORE_ETCD_STATUS_DEADLINE_EXCEEDED if it is still held
-/// after `timeout_ms`. The latter is not an error: `*err` stays NULL. `timeout_ms`: 0 and GOCORE_ETCD_WAIT_FOREVER mean
-/// no timeout. `cancel` may be NULL.
+/// The result, `timeout_ms` and `cancel` are those of gocore_etcd_lock_wait_lost.
 ///
 /// Ownership: borrows `leadership`, which another thread may free meanwhile; the caller frees `*err`. Threads: any;
 /// blocks. Errors: INVALID_ARGUMENT; CANCELLED. Since 0.1.
@@ -113,10 +109,9 @@ pub extern "C" fn gocore_etcd_leadership_wait_lost(
 /// `identity`: as for gocore_etcd_election_campaign. `timeout_ms`: at most the client's request timeout, which 0
 /// selects. Cost: one request, one proposal; one more after a proclamation that failed.
 ///
-/// Ownership: borrows `leadership`; the caller frees `*err`. Threads: any; blocks. Errors: INVALID_ARGUMENT; LOST if
-/// this leadership is no longer held; UNAVAILABLE or DEADLINE_EXCEEDED if etcd is unavailable: if
-/// gocore_etcd_error_maybe_applied is true, others may see the new identity now or later, until the next proclamation
-/// succeeds; CLOSED. Since 0.1.
+/// Ownership: borrows `leadership`; the caller frees `*err`. Threads: any; blocks. Errors: those of any request; LOST
+/// if this leadership is no longer held. If gocore_etcd_error_maybe_applied is true, others may see the new identity
+/// now or later, until the next proclamation succeeds. Since 0.1.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_leadership_proclaim(
     leadership: *mut gocore_etcd_leadership,
@@ -135,13 +130,12 @@ pub extern "C" fn gocore_etcd_leadership_proclaim(
 }
 
 /// Releases the leadership, and the next candidate leads at once. The leadership counts as not held as soon as the call
-/// begins. Idempotent: a second call returns the result of the first. The handle must still be freed.
+/// begins. A second call waits for the same release, and returns its result. The handle must still be freed.
 ///
 /// `timeout_ms`: at most the client's request timeout, which 0 selects.
 ///
-/// Ownership: borrows `leadership`; the caller frees `*err`. Threads: any; blocks for one request. Errors:
-/// INVALID_ARGUMENT; LOST if it had been lost before; UNAVAILABLE or DEADLINE_EXCEEDED if etcd is unavailable: the
-/// leadership is then released in the background, and another call waits for that; CLOSED. Since 0.1.
+/// Ownership: borrows `leadership`; the caller frees `*err`. Threads: any; blocks for one request. Errors: those of any
+/// request; LOST if it had been lost before. After an outage, the leadership is released in the background. Since 0.1.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_leadership_resign(
     leadership: *mut gocore_etcd_leadership,
@@ -192,9 +186,8 @@ pub extern "C" fn gocore_etcd_leadership_leader(
 ///
 /// `options` may be NULL. `timeout_ms`: 0 is the client's request timeout.
 ///
-/// Ownership: borrows `leadership`; the caller frees `*err`. Threads: any; blocks for one request. Errors: LOST if the
-/// leadership is not held, according to this client or to etcd: nothing was written then, unless
-/// gocore_etcd_error_maybe_applied is true; otherwise those of gocore_etcd_kv_put. Since 0.1.
+/// Ownership: borrows `leadership`; the caller frees `*err`. Threads: any; blocks for one request. Errors: those of
+/// gocore_etcd_lock_put, so LOST if the leadership is not held. Since 0.1.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_leadership_put(
     leadership: *mut gocore_etcd_leadership,

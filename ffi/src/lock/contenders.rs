@@ -50,8 +50,8 @@ impl From<Vec<Contender>> for gocore_etcd_contender_listing {
 ///
 /// `timeout_ms`: 0 is the default. Each request takes at most the client's request timeout.
 ///
-/// Ownership: the caller frees `*listing` and `*err`. Threads: any; blocks for a few requests. Errors:
-/// INVALID_ARGUMENT; UNAVAILABLE; DEADLINE_EXCEEDED; PERMISSION_DENIED; CLOSED. Since 0.3.
+/// Ownership: the caller frees `*listing` and `*err`. Threads: any; blocks for a few requests. Errors: those of any
+/// request. Since 0.3.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_contenders_list(
     client: *mut gocore_etcd_client,
@@ -233,7 +233,8 @@ pub extern "C" fn gocore_etcd_contender_pid(contender: *const gocore_etcd_conten
     read_handle_or(contender, 0, |contender| contender.value.pid.into())
 }
 
-/// When its session started, in milliseconds since 1970. 0 if it is unknown.
+/// When its lease was granted, in milliseconds since 1970. 0 if it is unknown. A client's locks and leaderships of one
+/// TTL share a lease.
 ///
 /// Ownership: borrows `contender`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.3.
 #[unsafe(no_mangle)]

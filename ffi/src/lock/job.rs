@@ -2,9 +2,9 @@
 //!
 //! Jobs that start once in a period, on whichever host asks first.
 //!
-//! A due time is started at most once, unless `retry` is set, and never after a later one. A run holds the lock of the
-//! job's name, so runs never overlap, under the conditions of the section "Lock". A cluster that is restored from a
-//! backup forgets the runs since the backup.
+//! A period starts at most once, and never after a later one, unless `retry` is set, the job is reset, or the cluster
+//! is restored from a backup. A run holds the lock of the job's name, so runs do not overlap if the work stops when
+//! that lock is lost. See "Further guarantees" in docs/errors.md.
 
 pub mod listing;
 
@@ -43,8 +43,8 @@ pub struct gocore_etcd_once_options {
     /// The job is due at each multiple of this period since 1970 in UTC. The call is for the last such time by this
     /// host's clock.
     pub every_ms: i64,
-    /// The call is for this due time, in milliseconds since 1970. All hosts must pass the same time. The call does not
-    /// wait for it.
+    /// The call is for this due time, in milliseconds since 1970, at most 24 hours ahead. All hosts must pass the same
+    /// time. The call does not wait for it.
     pub due_ms: i64,
     /// The TTL of the run's lock, as in gocore_etcd_lock_options.
     pub ttl_ms: i64,
@@ -103,11 +103,9 @@ impl gocore_etcd_run {
 /// the lock `name`. The job can then still be started in this period. `timeout_ms`: at most the client's request
 /// timeout, which 0 selects.
 ///
-/// If the response to its claim of the period is lost, the client recognizes its own claim.
-///
-/// Ownership: the caller frees `*run` and `*err`. Threads: any; blocks for a few requests. Errors: INVALID_ARGUMENT;
-/// MALFORMED if the job's record cannot be read or is due more than 5 minutes after both now and this call's due time;
-/// UNAVAILABLE, DEADLINE_EXCEEDED or LOST, after which the period may count as interrupted; CLOSED. Since 0.3.
+/// Ownership: the caller frees `*run` and `*err`. Threads: any; blocks for a few requests. Errors: MALFORMED if the
+/// job's record cannot be read, or is due too far ahead; those of any request, and LOST, after which the period may
+/// count as interrupted, and runs only with `retry`. See "When something fails" in docs/jobs.md. Since 0.3.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_job_once(
     client: *mut gocore_etcd_client,
@@ -238,11 +236,11 @@ fn finish(
 /// GOCORE_ETCD_WAIT_FOREVER, outlasts an outage, until the lock is lost.
 ///
 /// If etcd does not answer in time, the result is written in the background for as long as the lock is held, also after
-/// the run was freed. Another call waits for that. Closing the client leaves it the time that closing may take.
+/// the run was freed. Another call waits for this write. So does closing the client, within its own timeout.
 ///
-/// Ownership: borrows `run`; the caller frees `*err`. Threads: any; blocks for two requests. Errors: INVALID_ARGUMENT;
-/// LOST if the lock was lost or released before; UNAVAILABLE or DEADLINE_EXCEEDED if etcd is unavailable; CLOSED. If
-/// the result may not have been recorded in the end, a warning is logged. Since 0.3.
+/// Ownership: borrows `run`; the caller frees `*err`. Threads: any; blocks for two requests. Errors: those of any
+/// request; LOST if the lock was lost or released before. If the result may not have been recorded in the end, a
+/// warning is logged. Since 0.3.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_run_finish(
     run: *mut gocore_etcd_run,
@@ -285,8 +283,8 @@ pub extern "C" fn gocore_etcd_run_finish_async(
     })
 }
 
-/// Frees a run. If it was not finished, its lock is released in the background, and it counts as interrupted. NULL is
-/// allowed.
+/// Frees a run. If it was not finished, it counts as interrupted, and its lock is released in the background once the
+/// handles from gocore_etcd_run_lock are freed too. NULL is allowed.
 ///
 /// Ownership: takes `run`. Threads: any; never waits. Errors: none; in a forked child it does nothing. Since 0.3.
 #[unsafe(no_mangle)]

@@ -70,7 +70,7 @@ impl Client {
     /// 1 request and no raft proposal, and 1 request for each run without a result.
     ///
     /// # Errors
-    /// Unavailable, DeadlineExceeded, PermissionDenied, Unauthenticated, Closed.
+    /// [Those of any request](crate#errors).
     ///
     /// # Cancel safety
     /// Safe.

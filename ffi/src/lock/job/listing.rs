@@ -67,8 +67,8 @@ impl From<Vec<Job>> for gocore_etcd_job_listing {
 ///
 /// `timeout_ms`: 0 is the default. Each request takes at most the client's request timeout.
 ///
-/// Ownership: the caller frees `*listing` and `*err`. Threads: any; blocks for a few requests. Errors:
-/// INVALID_ARGUMENT; UNAVAILABLE; DEADLINE_EXCEEDED; PERMISSION_DENIED; CLOSED. Since 0.3.
+/// Ownership: the caller frees `*listing` and `*err`. Threads: any; blocks for a few requests. Errors: those of any
+/// request. Since 0.3.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_jobs_list(
     client: *mut gocore_etcd_client,
