@@ -16,7 +16,7 @@ nav:
       - Guides:
           [keys.md, locks.md, jobs.md, elections.md, services.md, settings.md, configuration.md, command-line.md, testing.md, recipes.md]
       - In production: [troubleshooting.md, errors.md, deployment.md, monitoring.md, performance.md]
-      - Languages: [python.md, c-and-cpp.md, rust.md, other-languages.md]
+      - Languages: [python.md, python-hosts.md, c-and-cpp.md, rust.md, other-languages.md]
       - Background: [comparison.md, migrating.md, python-etcd3.md, settings-rules.md, storage-format.md]
 
 theme:
