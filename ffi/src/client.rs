@@ -61,9 +61,8 @@ impl Drop for gocore_etcd_client {
 /// continues in the background.
 ///
 /// Ownership: the caller frees `*client` and `*err`; `config` is only read during the call. Threads: any; blocks.
-/// Errors: INVALID_ARGUMENT, with everything that is wrong with `config`; UNAUTHENTICATED; UNAVAILABLE if no endpoint
-/// could be reached, with the last cause; DEADLINE_EXCEEDED; UNSUPPORTED if `config` uses an option that this version
-/// of the library does not have. Since 0.1.
+/// Errors: those of any request. INVALID_ARGUMENT names everything that is wrong with `config`, and UNAVAILABLE the
+/// last cause. UNSUPPORTED if `config` uses an option that this version of the library does not have. Since 0.1.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_client_connect(
     config: *const gocore_etcd_client_config,
@@ -87,7 +86,7 @@ pub extern "C" fn gocore_etcd_client_connect(
     })
 }
 
-/// The prefix of all keys of this client.
+/// Where this client stores locks, elections, services and configurations. It is not added to your own keys.
 ///
 /// Ownership: a string that lives as long as `client`; NULL if `client` is NULL. Threads: any. Errors: none. Since 0.1.
 #[unsafe(no_mangle)]
@@ -200,8 +199,8 @@ pub extern "C" fn gocore_etcd_client_metrics(
 }
 
 /// Replaces the user's password, or the file with it. Sends no request. The client uses it as soon as etcd refuses its
-/// token. Call this before the password changes in etcd, or within half of the shortest TTL after that. Then locks,
-/// leaderships and registered service instances stay.
+/// token. Call this before the password changes in etcd, so that locks and instances stay. See "Passwords" in
+/// docs/connecting.md.
 ///
 /// Ownership: `password` is copied; the caller frees `*err`. Threads: any; never waits. Errors: INVALID_ARGUMENT;
 /// UNAUTHENTICATED if the client has no user; CLOSED. Since 0.3.
@@ -233,24 +232,22 @@ fn key_from_parts(
     Ok(CString::new(client.client.key(parts?) + end).unwrap_or_default())
 }
 
-/// Closes the client: releases locks, revokes leases, ends every background task and completes the calls in flight.
-/// Waits for all of this and for the resulting callbacks (but not inside a callback, and not for callbacks that the
-/// application dispatches). Idempotent. Afterwards every call fails with CLOSED. A program should close its client
-/// before it ends.
+/// Closes the client: releases locks, revokes leases, and ends its background tasks and connections. Waits for this and
+/// for the resulting callbacks (but not inside a callback, and not for callbacks that the application dispatches).
+/// Idempotent. A program should close its client before it ends.
 ///
-/// The client's connections end too. One on which a TLS handshake or a request is under way ends after that, in the
-/// background. If no other client is open, and no log subscription, configuration manager or file source exists, this
-/// also waits until the library's threads have ended. Otherwise they keep their file descriptors open, so a program
-/// must daemonize before it first uses the library.
+/// Calls in flight fail with CLOSED at once, and a write may or may not be applied. So wait for the callbacks of your
+/// writes first. Later calls that need etcd fail too. See "Closing" in docs/connecting.md.
 ///
-/// `timeout_ms`: 0 is the configuration's `close_timeout_ms`, else 10 s. Releasing takes at most 5 s of it, even if
-/// etcd is unavailable; the rest is for callbacks that still run. It waits for etcd only if the client has left
-/// something there. Even a released lock leaves its lease, for up to a TTL.
+/// Stop your work first, or it can overlap with the next owner's: callbacks for a loss do not run. Only the work of
+/// gocore_etcd_election_run is asked to stop. Closing waits briefly for it before it releases the leadership, unless
+/// that work is the caller. See "Ending a program" in docs/connecting.md.
 ///
-/// The work of gocore_etcd_election_run is asked to stop. Its leadership is kept until it has returned, unless it is
-/// the caller, and so are the locks with the same TTL. This takes at most half of the time for releasing, and ends
-/// before the lease can expire; a warning then names the leadership. Stop all other work before this call: callbacks
-/// for a loss do not run.
+/// `timeout_ms`: 0 is the configuration's `close_timeout_ms`, else 10 s. Releasing takes at most 5 s of it; the rest is
+/// for callbacks that still run.
+///
+/// If no other client is open, and no log subscription, configuration manager or file source exists, this also waits
+/// until the library's threads have ended.
 ///
 /// Ownership: borrows `client`, which must still be freed; the caller frees `*err`. Threads: any; blocks. Errors:
 /// INVALID_ARGUMENT; DEADLINE_EXCEEDED if not everything could be released in time, or if a callback still runs. In the

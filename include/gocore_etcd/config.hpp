@@ -23,6 +23,7 @@ struct Tls {
 struct Config {
     /// The members, such as "10.0.0.1:2379". One string may name several, separated by commas or semicolons.
     std::vector<std::string> endpoints = {};
+    /// `prefix` is not added to the keys of Client::kv.
     std::string prefix = {}, username = {}, password = {};
     std::optional<Tls> tls = {};
     Duration dial_timeout = {}, request_timeout = {}, auto_sync_interval = {}, keep_alive_interval = {},
@@ -30,21 +31,19 @@ struct Config {
     /// Run handlers in Client::dispatch instead of on threads of the library.
     bool dispatch = false;
     /// Connecting returns at once and continues in the background, so that a program can start while etcd is
-    /// unavailable. Problems that only the server can detect, such as a wrong password, are reported by later calls and
-    /// in the log.
+    /// unavailable.
     bool lazy = false;
     /// How long closing the client may take if `close` has no timeout. Zero is the default.
     BasicDuration<int32_t> close_timeout = {};
 };
 
-/// Further settings of a client, for Client::connect_with. Empty fields select the default.
+/// Further settings of a client, for Client::connect_with. Empty fields select the default. See
+/// gocore_etcd_client_config.
 struct ConnectOptions {
-    /// A directory for the last known instances of services and configurations. See Client::connect, and
-    /// gocore_etcd_client_config for the rules of its files.
+    /// A directory for the last known instances of services and configurations, with which a client with Config::lazy
+    /// starts if etcd does not answer.
     std::string cache_dir = {};
-    /// A file with the user's password, in place of Config::password. It is read again whenever the client
-    /// authenticates, so the password can change while the client runs. If the file can no longer be read, the last
-    /// password stays in use and a warning is logged.
+    /// A file with the user's password, in place of Config::password. It is read for each login.
     std::string password_file = {};
     /// Constant labels of all metrics, which distinguish the clients of one program.
     std::map<std::string, std::string> metric_labels = {};

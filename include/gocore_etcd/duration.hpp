@@ -97,7 +97,8 @@ using Duration = BasicDuration<Milliseconds::rep>;
 /// -1 ms (`wait_forever`) and max() are no timeout; any other duration of more than a year is refused. Computed
 /// timeouts are best passed as a point in time. If that has passed, the call is a single try, as with any other negative
 /// duration, and with NaN. A single try only waits for etcd, within the client's request timeout, and not for other
-/// owners of a lock or leadership. A call that can do nothing but wait then only checks the current state.
+/// owners of a lock or leadership. A call that can do nothing but wait then only checks the current state. For
+/// `wait_for`, 1 ms is a single try too.
 class Timeout : public Milliseconds {
 public:
     constexpr Timeout() noexcept : Milliseconds(0) {}

@@ -65,4 +65,4 @@ class ClientStatus(TypedDict):
     leases: list[HoldingStatus]
     """With the states of locks."""
     watches: list[HoldingStatus]
-    """Each is ``current``, or ``behind`` while it is disconnected or has yet to read or reread its state."""
+    """Each is ``current``, or ``behind`` while it is disconnected or has yet to deliver its state."""

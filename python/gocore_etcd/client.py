@@ -48,12 +48,12 @@ class Client(
     Args:
         endpoints: one or more of ``host:port``, ``http://host:port``, ``https://host:port``. One string may name
             several, separated by commas or semicolons.
-        prefix: the prefix of all keys of this client.
+        prefix: where locks, elections, services and configurations are stored. It is not added to the keys of ``kv``.
         username: the user to authenticate as. None means no authentication.
         password: the password of that user.
         dial_timeout: how long connecting may take in total, in seconds; 5 by default.
         request_timeout: how long a single request may take, retries included, if the call sets no timeout, in seconds;
-            8 by default. etcd itself gives up after 7 s and then reports exactly what happened.
+            8 by default.
         tls: the settings for ``https``; by default the system's root certificates are trusted.
         auto_sync_interval: how often the client asks the cluster for its members, in seconds. None means never. An
             interval below 0.1 is refused.
@@ -61,51 +61,22 @@ class Client(
             within their timeouts. A wrong user name or password is reported by these calls.
         cache_dir: a directory in which the client keeps the last known instances of services and the last known
             configurations. If etcd does not answer a ``lazy`` client within half a second, service views, configuration
-            sources and managers start with them. It is created with mode 0700; several programs may use it. A
-            leading ``~/`` is the home directory.
+            sources and managers start with them. A leading ``~/`` is the home directory. See "The cache files" in
+            ``docs/connecting.md``.
         password_file: a file with the password, in place of ``password``. Line breaks at its end are ignored. It is
-            read again whenever the client authenticates, so the password can change while the client runs. If the file
-            can no longer be read, the last password stays in use and a warning is logged.
+            read for each login, so the password can change while the client runs.
         metric_labels: constant labels of all metrics, which distinguish the clients of one program.
 
-    Raises:
-        InvalidArgumentError: arguments are invalid. The message lists every problem with the argument's name.
-        UnauthenticatedError: the user name or password is wrong.
-        UnavailableError: no endpoint could be reached.
-        DeadlineExceededError: connected, but no answer within ``dial_timeout``.
-
-    Close the client, or use it in a ``with`` block. That releases locks and leaderships, deregisters instances of
-    services and revokes leases. Program exit does the same, within a second, and so does the exit of a
-    process of :mod:`multiprocessing` or Celery. In a forked child, the parent's clients raise WrongContextError; create
-    a new one.
-
-    On Python 3.11 and 3.12, the library delays the end of a child of :mod:`multiprocessing` only for the threads that
-    exist when its target returns. As without the library, a thread that starts later cannot use an executor, and in a
-    process of Celery's billiard it is cut off. So join your threads in the target.
+    Close the client, or use it in a ``with`` block. Program exit closes it too, but an unhandled SIGTERM does not. See
+    "The end of a program" in ``docs/python.md``.
 
     If etcd is unavailable at the end of a ``with`` block, that raises no exception, and an exception from the block's
-    body is passed on. Blocks that are exited directly after each other, of clients and of what they hold, together wait
-    for etcd for at most 4 s. What is not released by then ends with its TTL, and a warning is logged. If a lock or
-    leadership was lost, its block raises LostError, with the body's exception as its ``__context__``.
-    KeyboardInterrupt, SystemExit and CancelledError always propagate.
+    body is passed on. What is not released ends with its TTL. If a lock or leadership was lost, its block raises
+    LostError, with the body's exception as its ``__context__``. KeyboardInterrupt, SystemExit and CancelledError always
+    propagate.
 
-    These rules hold for the files in ``cache_dir``:
-
-    - Each file belongs to the endpoints, the user and the prefix of the client: with other endpoints, nothing is found.
-    - There is one file for each configuration and each service, with etcd's last response. That may be an outdated one,
-      "nothing is stored", or a lower revision after a restore. Views of keys have no file.
-    - A manager has a second file, with the last configuration that it has accepted. Programs with the same directory
-      and configuration overwrite this file for each other. So a program that starts with its last accepted settings
-      needs a directory of its own.
-    - A change is written within about a second, and when the client is closed. If the user loses the permission to read
-      the keys, their files are deleted.
-    - Once a client has read or saved a configuration, or read a service, its further sources, managers and views never
-      start with an older one.
-    - A source that has started from a file reads the document again in the background. Otherwise the files cost no
-      requests.
-    - Files may be deleted at any time: a running program writes them again within a few seconds.
-    - A file that is damaged, or larger than 32 MiB, is ignored. If the disk is full, nothing is written. In both cases
-      a warning is logged, and the program continues.
+    Raises:
+        InvalidArgumentError: the message lists every problem with the argument's name.
 
     """
 
@@ -120,26 +91,15 @@ class Client(
     def close(self, *, timeout: Timeout = DEFAULT) -> None:
         """Release locks and leaderships, deregister instances, and end all background tasks. Idempotent.
 
-        Calls in flight in other threads, and later calls, raise ClosedError. If closing is interrupted, for instance by
-        Ctrl-C, it continues in the background. Another call waits for it, and so does program exit.
+        Calls in flight raise ClosedError at once, and a write may or may not be applied. Later calls that need etcd
+        raise it too. See "Closing" in ``docs/connecting.md``.
 
-        It waits for etcd only if the client has left something there. Even a released lock leaves its lease, for up to
-        a TTL.
+        Stop your work first, or it can overlap with the next owner's. Closing tells it to stop, but waits only briefly,
+        and only for ``run_as_leader`` and the ``with`` blocks of locks, leaderships and runs in other threads or tasks.
+        See "Ending a program" in ``docs/connecting.md``.
 
-        The client's connections end too. One on which a TLS handshake or a request is under way ends after that, in
-        the background.
-
-        Work in other threads and tasks is told to stop: ``is_held()`` is False and ``wait_lost()`` returns, but
-        ``on_lost`` handlers do not run. If the work is that of ``run_as_leader``, or the ``with`` block of a lock, a
-        leadership or a run, its lock is kept until it has ended, and so are the other locks with that TTL. This wait
-        takes at most half of the timeout, and ends before the lease can expire; a warning then names the lock.
-
-        It does not wait for the following work, which can therefore overlap with that of the next owner:
-
-        - work in the calling thread or task, also if a signal handler makes the call;
-        - work in daemon threads, or in the thread of a cancelled ``asyncio.to_thread``;
-        - work under a lock or leadership that is only kept in a variable;
-        - work that still runs at program exit.
+        If closing is interrupted, for instance by Ctrl-C, it continues in the background. Another call waits for it,
+        and so does program exit.
 
         Args:
             timeout: how long to wait for etcd, in seconds; 5 is the default and the maximum.

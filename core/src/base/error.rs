@@ -2,7 +2,7 @@
 //!
 //! An [`Error`] contains the operation (`lock.acquire`), the key if there is one, the kind, whether a retry can help,
 //! and whether the request may have been applied although it failed. Callers never need to derive the last two from a
-//! message. Errors contain no secrets, unless a validator's own message does.
+//! message.
 
 use std::error::Error as StdError;
 use std::fmt;
@@ -28,7 +28,7 @@ pub enum ErrorKind {
     Conflict = 4,
     /// Only in C: another client holds the lock or leadership. In Rust, a `try` call returns `None` instead.
     NotAcquired = 5,
-    /// The session, lock or leadership is gone: stop the work that depends on it now.
+    /// The lock, leadership or lease is gone: stop the work that depends on it now.
     Lost = 6,
     /// The requested revision was compacted: list again.
     Compacted = 7,
@@ -51,7 +51,7 @@ pub enum ErrorKind {
     /// The call is not allowed here: it would wait for itself, it would block an event loop, or it uses an object from
     /// before a fork.
     WrongContext = 16,
-    /// A bug, or a panic that was caught: please report it.
+    /// A bug, or a panic that was caught: please report it, unless it quotes your own change handler.
     Internal = 17,
     /// Data in etcd or in a file cannot be parsed. The error names the key and the position.
     Malformed = 18,
@@ -122,6 +122,8 @@ pub(crate) fn panic_message(panic: &(dyn std::any::Any + Send)) -> &str {
 }
 
 /// Why an operation failed. Cheap to clone, because several callers may get the same error.
+///
+/// The library adds no secrets, but quotes what your own code reports. See "Secrets" in `docs/errors.md`.
 ///
 /// The message of an error includes that of its cause. [`source`](StdError::source) therefore returns the cause of that
 /// cause, as [`std::io::Error`] does. So printing the whole chain, as `anyhow` does, prints each cause once.
@@ -281,7 +283,7 @@ impl Error {
     /// Whether the request may have been applied, or may still be, although it failed. False means that it was not and
     /// will not be.
     ///
-    /// Such a write is not sent again, except for those of the library whose second copy changes nothing, however late
+    /// The client does not send such a write again, except for its own whose second copy changes nothing, however late
     /// it arrives:
     ///
     /// - proclaiming an identity and leaving the queue of a lock or election, because the key's revision is a

@@ -15,7 +15,7 @@ pub(crate) const DEFAULT_PREFIX: &str = "/go-core";
 /// The maximum length of a name (of a lock, an election, a service) in bytes.
 pub(crate) const MAX_NAME: usize = 1024;
 
-/// The prefix of all keys of a client. Clones share it.
+/// The prefix of the keys that a client builds. Clones share it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Keyspace {
     prefix: Arc<str>,

@@ -22,13 +22,8 @@ pub const GOCORE_ETCD_CALLBACKS_DISPATCH: i32 = 1;
 /// TLS settings: the trusted CA certificates and the client certificate. Each PEM document is given either as a file or
 /// as a string, not both.
 ///
-/// The server's certificate is always verified; no option turns that off. For `etcd --auto-tls`, trust the certificate
-/// that etcd has generated: `fixtures/client/cert.pem` in its data directory.
-///
-/// Files are read again for each new connection, so a renewed certificate is used without a restart. If a file cannot
-/// be read then, the previous certificates stay in use and a warning is logged. A certificate for another user needs a
-/// restart, because open connections keep the old user. The system's CA certificates are read again after a server's
-/// certificate was refused, at most every 5 s.
+/// The server's certificate is always verified; no option turns that off. Files are read again for each new connection,
+/// so a renewed certificate is used without a restart. See "TLS" in docs/connecting.md.
 #[derive(Clone, Copy)]
 #[repr(C)]
 pub struct gocore_etcd_tls_config {
@@ -73,7 +68,8 @@ pub struct gocore_etcd_client_config {
     pub endpoints: *const *const c_char,
     /// How many there are; at least one.
     pub endpoints_len: usize,
-    /// The prefix of all keys of the client. NULL: "/go-core".
+    /// Where locks, elections, services and configurations are stored. It is not added to your own keys. NULL:
+    /// "/go-core".
     pub prefix: *const c_char,
     /// The user to authenticate as. NULL: no authentication.
     pub username: *const c_char,
@@ -84,8 +80,7 @@ pub struct gocore_etcd_client_config {
     pub tls: *const gocore_etcd_tls_config,
     /// How long connecting may take in total. 0: 5,000.
     pub dial_timeout_ms: i64,
-    /// How long a request may take, retries included, if the call sets no timeout. 0: 8,000. etcd itself gives up
-    /// after 7 s and then reports exactly what happened; a shorter timeout hides that response.
+    /// How long a request may take, retries included, if the call sets no timeout. 0: 8,000.
     pub request_timeout_ms: i64,
     /// How often the client asks the cluster for its members. 0: never. Values below 100 are refused.
     pub auto_sync_interval_ms: i64,
@@ -108,29 +103,12 @@ pub struct gocore_etcd_client_config {
     pub close_timeout_ms: i64,
     /// A directory in which the client keeps the last known instances of services and the last known configurations. If
     /// etcd does not answer a client with `lazy` within half a second, service views, configuration sources and
-    /// managers begin with them. It is created with mode 0700; several programs may use it. A leading "~/" is the home
-    /// directory. NULL: none.
-    ///
-    /// - Each file belongs to the endpoints, the user and the prefix of the client: with other endpoints, nothing is
-    ///   found.
-    /// - There is one file for each configuration and each service, with etcd's last response. That may be an outdated
-    ///   one, "nothing is stored", or a lower revision after a restore. Views of keys have no file.
-    /// - A manager has a second file, with the last configuration that it has accepted. Programs with the same
-    ///   directory and configuration overwrite this file for each other. So a program that starts with its last
-    ///   accepted settings needs a directory of its own.
-    /// - A change is written within about a second, and when the client is closed. If the user loses the permission to
-    ///   read the keys, their files are deleted.
-    /// - Once a client has read or saved a configuration, or read a service, its further sources, managers and views
-    ///   never start with an older one.
-    /// - A source that has started from a file reads the document again in the background. Otherwise the files cost no
-    ///   requests.
-    /// - Files may be deleted at any time: a running program writes them again within a few seconds.
-    /// - A file that is damaged, or larger than 32 MiB, is ignored. If the disk is full, nothing is written. In both
-    ///   cases a warning is logged, and the program continues.
+    /// managers begin with them. A leading "~/" is the home directory. NULL: none. See "The cache files" in
+    /// docs/connecting.md.
     pub cache_dir: *const c_char,
-    /// A file with the user's password, in place of `password`. Line breaks at its end are ignored. It is read again
-    /// whenever the client authenticates, so the password can change while the client runs. If the file can no longer
-    /// be read, the last password stays in use and a warning is logged. NULL: none. Since 0.3.
+    /// A file with the user's password, in place of `password`. Line breaks at its end are ignored. It is read for each
+    /// login, so the password can change while the client runs. NULL: none. See "Passwords" in docs/connecting.md.
+    /// Since 0.3.
     pub password_file: *const c_char,
     /// Constant labels of all metrics, which distinguish the clients of one program. NULL: none. Since 0.3.
     pub metric_labels: *const gocore_etcd_metadata,

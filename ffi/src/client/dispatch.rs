@@ -16,12 +16,12 @@ use crate::common::out::OutValue;
 
 /// Runs the callbacks of this client that are due, on this thread. `*count` (which may be NULL) is how many ran.
 ///
-/// `max`: the maximum number of callbacks; 0 is all that are due now, but after 10 ms a subscription's further events
-/// are left for the next call. `timeout_ms`: how long to wait for the first callback; 0 is not at all. If none is due
-/// in that time, this is not an error.
+/// `max`: the maximum number of callbacks. With 0, each subscription that is due runs once, and again only during the
+/// first 10 ms. `timeout_ms`: how long to wait for the first callback; 0 is not at all. If none is due in that time,
+/// this is not an error.
 ///
-/// Pass a small `max` if your loop has little time for each turn. If you dispatch slow callbacks from a timer, pass a
-/// large one: with 0, their events can pile up. Callbacks that report a loss run first.
+/// Pass a small `max` if your loop has little time for each turn. If you dispatch rarely and callbacks are slow, pass a
+/// large one, or their events pile up. Callbacks that report a loss run first.
 ///
 /// Closing the client does not end a call that waits. gocore_etcd_client_free does, and the remaining callbacks then
 /// run on threads of the library.

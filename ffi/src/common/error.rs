@@ -25,7 +25,7 @@ pub enum gocore_etcd_status {
     GOCORE_ETCD_STATUS_CONFLICT = 4,
     /// Another client holds it.
     GOCORE_ETCD_STATUS_NOT_ACQUIRED = 5,
-    /// The session, lock or leadership is gone: stop the work that depends on it now.
+    /// The lock, leadership or lease is gone: stop the work that depends on it now.
     GOCORE_ETCD_STATUS_LOST = 6,
     /// The requested revision was compacted: list again.
     GOCORE_ETCD_STATUS_COMPACTED = 7,
@@ -47,7 +47,7 @@ pub enum gocore_etcd_status {
     GOCORE_ETCD_STATUS_CLOSED = 15,
     /// The call is not allowed here: it would wait for itself, or it uses a handle from before a fork.
     GOCORE_ETCD_STATUS_WRONG_CONTEXT = 16,
-    /// A bug: please report it.
+    /// A bug: please report it, unless it quotes your own change callback.
     GOCORE_ETCD_STATUS_INTERNAL = 17,
     /// Data in etcd or in a file cannot be parsed. The message names the key and the position.
     GOCORE_ETCD_STATUS_MALFORMED = 18,
@@ -108,8 +108,8 @@ pub extern "C" fn gocore_etcd_error_status(error: *const gocore_etcd_error) -> g
     read_handle_or(error, Status::GOCORE_ETCD_STATUS_OK, |error| error.error.kind().into())
 }
 
-/// A human-readable message, with the operation, the kind, the key and the cause. It contains no secrets, except that
-/// your validator's own message is quoted as it is.
+/// A human-readable message, with the operation, the kind, the key and the cause. The library adds no secrets, but
+/// quotes what your own code reports. See "Secrets" in docs/errors.md.
 ///
 /// Ownership: a UTF-8 string that lives as long as `error`; NULL if `error` is NULL. Threads: any. Errors: none. Since
 /// 0.1.

@@ -76,7 +76,7 @@ class ClientBase:
 
     @property
     def prefix(self) -> str:
-        """The prefix of all keys of this client."""
+        """Where locks, elections, services and configurations are stored. It is not added to the keys of ``kv``."""
         return self._native_client("client.prefix").prefix
 
     def key(self, *parts: str) -> str:
@@ -119,8 +119,8 @@ class ClientBase:
     def set_password(self, password: str) -> None:
         """Replace the user's password, or the file with it. Sends no request.
 
-        The client uses it as soon as etcd refuses its token. Call this before the password changes in etcd, or within
-        half of the shortest TTL after that. Then locks, leaderships and registered instances are not lost.
+        The client uses it as soon as etcd refuses its token. Call this before the password changes in etcd, so that
+        locks and instances stay. See "Passwords" in ``docs/connecting.md``.
 
         Raises:
             UnauthenticatedError: the client has no user.

@@ -5,10 +5,12 @@
             ...  # the work
 
 :class:`Client`, :meth:`Client.lock` and :meth:`Client.campaign` return objects that are awaited or used with ``async
-with``. Cancelling a task that waits raises ``asyncio.CancelledError`` in it and leaves nothing behind in etcd. A client
-is not bound to an event loop: many loops may use it, one after another or in several threads. A loop must be able to
-watch a file descriptor (``add_reader``), like uvloop and asyncio's own loops on Unix. Values and errors are those of
-:mod:`gocore_etcd`.
+with``. A client is not bound to an event loop: many loops may use it, one after another or in several threads. A loop
+must be able to watch a file descriptor (``add_reader``), like uvloop and asyncio's own loops on Unix. Values and errors
+are those of :mod:`gocore_etcd`.
+
+Cancelling a task that waits raises ``asyncio.CancelledError`` in it. A cancelled ``lock`` or ``campaign`` leaves the
+queue. A cancelled write can still be applied.
 
 A cancelled release, such as ``unlock`` or ``deregister``, continues in the background only once its coroutine has
 started. A task that is cancelled before its first step releases nothing.
