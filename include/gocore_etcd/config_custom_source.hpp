@@ -8,9 +8,9 @@
 GOCORE_ETCD_BEGIN
 
 /// The base class of a source of your own. Only `load` must be implemented. Its functions run one at a time on a thread
-/// of the library, and may block. They fail by setting `failure` or by throwing. An exception that is not an Error
-/// counts as UNAVAILABLE: a ConfigManager that uses the source as an overlay then continues without it, or with its
-/// last known values. So does NOT_FOUND, which does not mean that nothing is stored.
+/// of the library, and may block. They fail by setting `failure` or by throwing; errors quote that text, so keep
+/// secrets out of it. An exception that is not an Error counts as UNAVAILABLE. So does NOT_FOUND, which does not mean
+/// that nothing is stored. See the section "Configuration documents: sources of your own" of gocore_etcd.h.
 ///
 /// The destructor of the last of its ConfigSource and ConfigManagers waits for a running function, and none starts
 /// afterwards. It does not wait inside a handler, nor while a watch of the source or an asynchronous call still uses it.

@@ -15,8 +15,7 @@ struct Flag {
     /// The path of its value, such as "server.max_conns".
     std::string path = {};
     std::string description = {};
-    /// Hide the default of the value, or of all values below it. That also happens without this if the path contains a
-    /// word such as "password", "secret" or "token", or ends with "key", and for URLs with a user or a query.
+    /// Hide the default of the value, or of all values below it. See gocore_etcd_config_flag.
     bool secret = false;
 };
 

@@ -12,7 +12,7 @@
 #if __cplusplus >= 201703L
 GOCORE_ETCD_BEGIN
 
-/// The settings of a manager. Empty fields select the default.
+/// The settings of a manager. Empty fields select the default. See gocore_etcd_config_manager_settings.
 struct GOCORE_ETCD_ABI_TAG ConfigManagerSettings {
     /// The name of the file, which is also the start of the names of environment variables. Default: "config".
     std::string name = {};
@@ -23,31 +23,26 @@ struct GOCORE_ETCD_ABI_TAG ConfigManagerSettings {
     /// Sources whose values are merged on top of the base. The last one takes precedence. Only used while the manager
     /// is created.
     std::vector<const ConfigSource *> overlays = {};
-    /// The defaults apply to settings that have no other value, and are saved if nothing is stored yet. Only settings
-    /// with a default can be changed by environment variables.
+    /// The values of the settings that no other layer sets.
     std::string defaults = {};
     /// Values that take precedence over all others, such as those of command-line options.
     std::string overrides = {};
     /// Whether to use environment variables, such as BILLING_SERVER_PORT for the setting "server.port" of "billing".
     bool environment = false;
-    /// Whether the defaults are saved if nothing is stored yet.
+    /// Whether the defaults are saved if nothing is stored yet. From then on, a changed default has no effect.
     bool save_defaults = true;
     /// Returns why a configuration must not be applied, or an empty string to accept it. An exception refuses it too.
-    /// It runs on the thread that reads or writes the configuration, and for the watch on the thread that runs
-    /// handlers, so it may run on several threads at once. ConfigSnapshot::received has typed getters for its values.
+    /// Errors quote the reason, so keep secrets out of it. It may run on several threads at once.
+    /// ConfigSnapshot::received has typed getters for its values. See gocore_etcd_config_validate_callback.
     std::function<std::string(std::string_view json)> validate = {};
-    /// Whether the defaults act as a schema. Then a value of another type than its default, such as "80a" for 80, is
-    /// refused instead of logged, and write and update keep stored values that the defaults have no field for.
+    /// Whether the defaults act as a schema, so that a value of another type, such as "80a" for 80, is refused.
     bool strict = false;
     /// Whether the program starts with the configuration that it has accepted last, if the first read refuses the one
-    /// in etcd. That needs a client with a cache_dir. The log, last_error and age say that it is old. Programs that
-    /// share a configuration each need their own cache_dir, or they overwrite each other's last accepted one.
+    /// in etcd. That needs a client with a cache_dir of its own.
     bool start_with_last_accepted = false;
-    /// The start of the names of environment variables instead of `name`, for example if Kubernetes has a service with
-    /// the name of the configuration. Empty: the name.
+    /// The start of the names of environment variables. Empty: the name.
     std::string environment_prefix = {};
     /// Whether a watching manager reports in etcd if it has applied or refused each change, or if a handler has thrown.
-    /// `gocore-etcd config status` and `--wait` read that. See gocore_etcd_config_manager_settings.
     bool report = false;
     /// As `report`, and the reports also have the text of the validator or the exception, which may contain a secret.
     bool report_reasons = false;

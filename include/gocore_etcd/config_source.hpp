@@ -18,10 +18,11 @@ struct GOCORE_ETCD_ABI_TAG ConfigSourceOptions {
     /// Allows a name with a "/" inside, such as "billing/eu". The keys of this configuration are then also keys of
     /// "billing": loading "billing" returns them too, and saving it deletes them.
     bool allow_nested_name = false;
-    /// Whether each save that changes something records a version: see ConfigSource::history.
+    /// Whether each save that changes something records a version: see ConfigSource::history. Versions keep old secrets
+    /// until they are pruned or forgotten.
     bool history = false;
-    /// How many versions are kept, from 2 to 1,000, and how many bytes their stored documents may have together.
-    /// 0: the limit that the newest version was recorded with, or else 100 versions and 8 MiB.
+    /// How many versions are kept, and how many bytes their stored documents may have together. 0: the default. See
+    /// gocore_etcd_config_source_options.
     int64_t history_max_versions = 0;
     int64_t history_max_bytes = 0;
 };
@@ -149,9 +150,8 @@ public:
     /// Takes ownership of a handle of the C interface.
     explicit ConfigSource(gocore_etcd_config_source *handle) noexcept : handle_(handle) {}
 
-    /// Opens the configuration in the file `path`/`name`.yaml, which needs no client. An empty path is the current
-    /// directory, an empty name "config". Reads nothing yet. Empty on an error. See gocore_etcd_config_source_open_file
-    /// for the syntax, for watches, and for files in containers.
+    /// Opens the configuration in the file `path`/`name`.yaml, which needs no client. Empty on an error. A file that a
+    /// save cannot edit in place loses its comments. See gocore_etcd_config_source_open_file.
     static std::optional<ConfigSource> file(const std::string &path, const std::string &name, Error &error) noexcept
     {
         const char *directory = detail::c_string(path, "invalid argument: path: must not contain NUL", error);
@@ -180,7 +180,8 @@ public:
     /// waits.
     void notify() const noexcept { gocore_etcd_config_source_notify(handle_.get()); }
 
-    /// Reads the document. Empty on an error, which is NOT_FOUND if nothing is stored.
+    /// Reads the document. Empty on an error, which is NOT_FOUND if nothing is stored. See
+    /// gocore_etcd_config_source_load.
     ///
     /// If etcd does not answer, a client with Config::lazy and a cache_dir returns the last known document. Save that
     /// one only with ConfigSaveOptions::if_revision, or you overwrite what is newer in etcd.
@@ -205,8 +206,7 @@ public:
                                                         detail::ErrorOut(error));
         });
     }
-    /// Loads the document and returns its warnings: about unknown tags, repeated keys, or a second YAML document, which
-    /// is ignored. Empty on an error.
+    /// Loads the document and returns its warnings. Empty on an error. See gocore_etcd_config_source_warnings.
     std::vector<std::string> warnings(Timeout timeout, Error &error) const noexcept
     {
         return detail::catch_oom(error, [&] {
@@ -246,8 +246,8 @@ public:
         return document != nullptr &&
                detail::call_async_with_number<int64_t>(std::forward<Handler>(handler), error, start);
     }
-    /// Loads the document of `other` and saves it here. Unlike JSON, this keeps how the values were written: 1.10 stays
-    /// 1.10. Only a CustomSource gets JSON; a warning names the values that this changes.
+    /// Loads the document of `other` and saves it here. Unlike JSON, this keeps how the values were written. See
+    /// gocore_etcd_config_source_save_from.
     int64_t save_from(const ConfigSource &other, const ConfigSaveOptions &options, Error &error) const noexcept
     {
         int64_t revision = 0;
@@ -292,8 +292,8 @@ public:
                                  gocore_etcd_config_history_free, detail::copy_versions>(
             std::forward<Handler>(handler), error, start);
     }
-    /// Reads the document of a version, or of ConfigVersion::previous. Its revision is 0. NOT_FOUND for a version that
-    /// is unknown, was pruned, or is a deletion; MALFORMED for a damaged one.
+    /// Reads the document of a version, or of ConfigVersion::previous. Its revision is 0. See
+    /// gocore_etcd_config_source_load_version.
     ConfigDocument load_version(int64_t version, Timeout timeout, Error &error) const noexcept
     {
         return detail::catch_oom(error, [&] {
@@ -314,9 +314,8 @@ public:
         });
     }
     /// Saves exactly the bytes of a version again, and returns the revision. ConfigVersion::previous undoes the last
-    /// change. The errors are those of load_version and save, and CONFLICT if another client saves during the call. See
-    /// gocore_etcd_config_source_rollback for nested configurations, for unrecorded changes that etcd has compacted,
-    /// and for repeating the call.
+    /// change; if changes were not recorded, it can undo several, or an earlier one. See
+    /// gocore_etcd_config_source_rollback.
     int64_t rollback(int64_t version, const ConfigSaveOptions &options, Error &error) const noexcept
     {
         int64_t revision = 0;
@@ -357,7 +356,8 @@ public:
     }
     /// Watches the document: `handler(std::optional<ConfigChange>, Error problem)` receives the current document first,
     /// and then the whole document after every change. `problem` converts to false if there is none; otherwise the last
-    /// document remains valid, and the watch continues. Client::close ends the watch. Empty on an error.
+    /// document remains valid, and the watch continues. Empty on an error. After a restore of etcd, it can keep a wrong
+    /// document. See gocore_etcd_config_source_watch.
     template <typename Handler> Subscription watch(Handler &&handler, Error &error) const noexcept
     {
         using Data = detail::UserData<Handler>;

@@ -12,9 +12,8 @@ GOCORE_ETCD_BEGIN
 
 /// One recorded version of a configuration. "Changes by others" are those of programs that record no history.
 struct ConfigVersion {
-    /// In place of a version: the document before the last change, also if that change was not recorded. Once etcd has
-    /// compacted unrecorded changes, it is the newest version, or NOT_FOUND if the stored values show that there are
-    /// several.
+    /// In place of a version: the document before the last change. If changes were not recorded, it can be an older
+    /// one. See GOCORE_ETCD_PREVIOUS_VERSION.
     static constexpr int64_t previous = GOCORE_ETCD_PREVIOUS_VERSION;
 
     /// Counts from 1.

@@ -8,13 +8,8 @@
 //! UNAVAILABLE if the store cannot be reached: a manager then continues without the overlay, or with its last known
 //! values. NOT_FOUND counts as UNAVAILABLE: it does not mean that nothing is stored.
 //!
-//! Of two programs that save at the same time, the last one wins. A watch loads the document at each poll interval, and
-//! at once after a notification; a notification without a watch logs a warning once. After a failure, a watch tries
-//! again after 1 s, and then less often, down to once a minute or the poll interval.
-//!
-//! The library cannot interrupt a load or a save. After the source's timeout, 30 s by default, the call fails, but the
-//! source stays unavailable until the function returns, so give its network calls a timeout. If the load of a watch
-//! hangs, the manager's age shows it after 1 s, and its last error after 3 s.
+//! Of two programs that save at the same time, the last one wins. The library cannot interrupt a callback, so give its
+//! network calls a timeout. See "Sources of your own" in docs/settings.md.
 //!
 //! Documents are JSON, in which stored numbers stay as they are written. A value that is copied from another source and
 //! is not JSON, such as 01234 or NO, arrives as 668 or false, and a warning names it.

@@ -98,16 +98,15 @@ impl EtcdSource {
 impl ConfigWatch {
     /// Waits for the next change and returns the whole document. The first call returns the current document.
     ///
-    /// If a [lazy](crate::ClientConfig::lazy) client gets no answer within half a second, the first call returns the
-    /// last known document from its [`cache_dir`](crate::ClientConfig::cache_dir), if it is there. The next one returns
-    /// the stored document, if that differs.
+    /// The first call can return a cached document, as [`EtcdSource::load`] does. The next one returns the stored
+    /// document, if that differs.
     ///
     /// Waits without a timeout, also while etcd is unavailable. A caller that is slow, or that was disconnected, may
-    /// get the newest document without those in between.
+    /// get the newest document without those in between. After etcd was restored from a backup without raising its
+    /// revision, the watch can keep a wrong document. See "No missed changes" in `docs/errors.md`.
     ///
-    /// A deletion is reported after nothing was stored for 1 second, because the Go package go-core/etcd deletes the
-    /// old document before it writes the new one. If the same values are saved again, [`ConfigChange::changed`] is
-    /// empty; the change has a new revision for [`EtcdSource::save_if`].
+    /// A deletion is reported after nothing was stored for 1 second. If the same values are saved again,
+    /// [`ConfigChange::changed`] is empty; the change has a new revision for [`EtcdSource::save_if`].
     ///
     /// # Errors
     /// Closed after the client was closed; the watch has ended. Any other error is returned once. The last document

@@ -38,11 +38,9 @@ struct RollbackTarget {
 
 impl EtcdSource {
     /// Makes each save that changes something record a version: the time, the user, the host, and a copy of the stored
-    /// bytes. The version and the save are one revision in etcd. What programs without this option have written since
-    /// the newest version is recorded first, as changed by other clients.
-    ///
-    /// Copies keep old secrets until they are pruned, or until [`EtcdSource::forget_history`]. A user who may not write
-    /// the history saves without it, and a warning names the missing permission.
+    /// bytes. The version and the save are one revision in etcd. Copies keep old secrets until they are pruned or
+    /// [forgotten](EtcdSource::forget_history). A user who may not write the history saves without it, with a warning.
+    /// See "History" in `docs/configuration.md`.
     ///
     /// A save still takes one request after this source has loaded or saved the stored state. Otherwise it reads first,
     /// with two concurrent requests, and so does a load. Copies above 256 KiB take one more request per 256 KiB, and
@@ -84,7 +82,7 @@ impl EtcdSource {
     /// Lists the recorded versions, the oldest first. Sends one request, and does not read their content.
     ///
     /// # Errors
-    /// PermissionDenied if the user may not read the history.
+    /// [Those of any request](crate#errors).
     ///
     /// # Cancel safety
     /// Safe: it only reads.
@@ -96,8 +94,9 @@ impl EtcdSource {
     /// revision is 0. Sends two requests for a version.
     ///
     /// # Errors
-    /// NotFound for a version that is unknown, was pruned, or is a deletion; and for `None`, if the state before the
-    /// last change is gone. Malformed if its entry or copy is damaged, or if it has a value that is not valid YAML.
+    /// [Those of any request](crate#errors). NotFound for a version that is unknown, was pruned, or is a deletion; and
+    /// for `None`, if the state before the last change is gone. Malformed if its entry or copy is damaged, or if it has
+    /// a value that is not valid YAML.
     ///
     /// # Cancel safety
     /// Safe: it only reads.
@@ -110,24 +109,18 @@ impl EtcdSource {
     /// Saves exactly the bytes of a version again, in one revision, and returns that revision. It is a save like any
     /// other: watchers see one change, and a source with a [history](EtcdSource::with_history) records a new version.
     ///
-    /// With `None`, it undoes the last change. If that was not recorded, the state before it is taken from etcd's own
-    /// revisions. Sends four requests for a version. The very first save has no earlier version to return to.
+    /// With `None`, it undoes the last change. If changes were not recorded, it searches etcd's own revisions, and can
+    /// undo several changes, or an earlier one. So pass a version if you can. See "History" in `docs/configuration.md`.
     ///
-    /// Once etcd has compacted unrecorded changes, they can only be undone together, by a rollback to the newest
-    /// version. `None` does that unless the stored values show that there are several. Changes that a later one has
-    /// overwritten cannot be seen, such as several changes of one value.
-    ///
-    /// A key that other clients have added and deleted again is only found in the last 32 revisions of the cluster;
-    /// after that, the change before it is undone. A configuration includes those nested in it, so a rollback of
-    /// `billing` also rolls back or deletes `billing/eu`.
+    /// Sends four requests for a version. The very first save has no earlier version to return to. A configuration
+    /// includes those nested in it, so a rollback of `billing` also rolls back or deletes `billing/eu`.
     ///
     /// Values that were written one by one may together exceed etcd's request limit. The save that replaces them gives
     /// no warning, and a rollback to them fails with ResourceExhausted; [`EtcdSource::load_version`] still reads them.
     ///
     /// # Errors
-    /// NotFound for a version that is unknown, was pruned, or is a deletion; and for `None`, if the state before the
-    /// last change is gone. Malformed if its entry or copy is damaged.
-    /// PermissionDenied if it needs the history, and the user may not read that.
+    /// [Those of any request](crate#errors). NotFound for a version that is unknown, was pruned, or is a deletion; and
+    /// for `None`, if the state before the last change is gone. Malformed if its entry or copy is damaged.
     /// Conflict if somebody else saves during the call. Nothing was written then. If the response was lost,
     /// [`Error::maybe_applied`] is true. Repeat the call only with a `version`: without one, it may undo the first.
     ///
@@ -147,11 +140,12 @@ impl EtcdSource {
     }
 
     /// Deletes all recorded versions and their copies, with one request. The configuration stays, and the next version
-    /// is 1 again. etcd itself keeps deleted values until its next compaction. Until then, a rollback can restore them.
-    /// The versions of `billing` also contain a nested `billing/eu`, so forget both.
+    /// is 1 again. To remove a password, change it first. etcd itself keeps deleted values until its next compaction.
+    /// Until then, a rollback can restore them. The versions of `billing` also contain a nested `billing/eu`, so forget
+    /// both.
     ///
     /// # Errors
-    /// PermissionDenied if the user may not write the history.
+    /// [Those of any request](crate#errors).
     ///
     /// # Cancel safety
     /// If the future is dropped, all versions are deleted or none.

@@ -156,13 +156,13 @@ impl<T: DeserializeOwned + Send + Sync + 'static, State> Manager<T, State> {
     }
 
     /// Sets what the names of environment variables start with, and uses them: with `APP`, the field `server.port` is
-    /// read from `APP_SERVER_PORT`. By default this is the name of the configuration. Choose another one if Kubernetes
-    /// has a service of that name, for which it sets variables such as `BILLING_PORT`.
+    /// read from `APP_SERVER_PORT`. By default this is the name of the configuration.
     pub fn environment_prefix(self, prefix: &str) -> Self {
         self.set_up(|setup| setup.environment_prefix = Some(prefix.to_owned()))
     }
 
-    /// Sets whether the defaults are saved if nothing is stored yet. Default: true.
+    /// Sets whether the defaults are saved if nothing is stored yet. Default: true. From then on they are stored
+    /// values, and a changed default has no effect.
     pub fn save_defaults(self, save: bool) -> Self {
         self.set_up(|setup| setup.saved_defaults = if save { SavedDefaults::All } else { SavedDefaults::None })
     }
@@ -173,16 +173,9 @@ impl<T: DeserializeOwned + Send + Sync + 'static, State> Manager<T, State> {
     /// [`write`](Manager::write) and [`update`](Manager::update) keep stored values that the defaults have no field for. For
     /// any other `T`, this has no effect.
     ///
-    /// With a generic map, and with JSON or a dict in other languages, each value is compared with its default:
-    ///
-    /// - A map for a string or a number is always refused.
-    /// - `"80"` for a number and `"true"` for a boolean are converted if strict, and otherwise apply with a warning.
-    /// - `1.5` for an integer and `null` for a map are refused if strict, and otherwise apply.
-    /// - A default of `null` accepts any value. An empty map or list accepts any entries, and a write can remove them.
-    /// - The items of a list are compared with the default's items, if those are all of one kind. If strict, the names
-    ///   in an item get the defaults' spelling, and `null` for a list is an empty list.
-    ///
-    /// Write a default as `5.0` if environment variables and flags may set a fraction.
+    /// See "Types" in `docs/settings-rules.md`. An empty map or list as a default accepts any entries, and a write can
+    /// remove them. The items of a list are compared with the default's items, if those are all of one kind. If strict,
+    /// the names in an item get the defaults' spelling, and `null` for a list is an empty list.
     pub fn strict(self, strict: bool) -> Self {
         self.set_up(|setup| setup.strict = strict)
     }
@@ -190,10 +183,9 @@ impl<T: DeserializeOwned + Send + Sync + 'static, State> Manager<T, State> {
     /// Sets whether a program starts with the configuration that it has accepted last, if it refuses the current one in
     /// etcd. Default: false, so that it fails to start.
     ///
-    /// This needs a client with a [`cache_dir`](crate::ClientConfig::cache_dir), and concerns the first read and
-    /// [`Manager::start_watch`]. A warning in the log, [`last_error`](Manager::last_error) and [`age`](Manager::age) say that
-    /// the configuration is old. Programs that share a configuration each need their own `cache_dir`, or they overwrite
-    /// each other's last accepted one.
+    /// This concerns the first read and [`Manager::start_watch`]. It needs a client with a
+    /// [`cache_dir`](crate::ClientConfig::cache_dir) that no other program with this configuration uses. See "Rolling
+    /// out a change" in `docs/configuration.md`.
     ///
     /// A source in etcd with a value that is not valid YAML gets its last accepted document too, while the other sources
     /// load as usual. A file with invalid YAML still fails the start.
@@ -207,25 +199,17 @@ impl<T: DeserializeOwned + Send + Sync + 'static, State> Manager<T, State> {
     /// Sets whether the manager reports what became of each change, for `gocore-etcd config status` and `--wait`.
     /// Default: false.
     ///
-    /// While it [watches](Manager::start_watch), it keeps one key in etcd for each of its sources there: the host, the
-    /// program, the process id, the digest of the document, and a state. That is `applied` when the change handlers
-    /// have returned, `failed` if one has panicked, or `refused`. All sources have the same state, because they are
-    /// validated together.
-    ///
-    /// A report has no values. It names the paths that a higher layer hides, those for which `T` serializes no field
-    /// (with a generic map: the defaults have none), and those that were refused: the paths with which the reason
-    /// starts, as in `server.port: must not be 0`, or else all that differ from the active configuration. If the base
-    /// is deleted, the manager keeps its values, and the report becomes `refused`.
+    /// While it [watches](Manager::start_watch), it keeps one report in etcd for each of its sources there. All have
+    /// the same state, because the sources are validated together. A path counts as unknown if `T` serializes no field
+    /// for it, or with a generic map if the defaults have none. See "Rolling out a change" in `docs/configuration.md`.
     ///
     /// [Close](crate::Client::close) the client before the program exits, also at SIGTERM. Otherwise, and if the
-    /// manager is dropped by a panic, the program counts as crashed, which fails a change that is being waited for.
+    /// manager is dropped by a panic, the program counts as crashed.
     ///
     /// Each report has a lease, and costs one Raft proposal for each change of its document or state, and two at its
-    /// end. It is written in the background, so it never delays a configuration. The user needs `readwrite` on the prefix
-    /// `{prefix}/.gocore-status/{name}/`; without it, one warning is logged. The report is removed when the watch ends
-    /// or the client is closed. If etcd has answered its read, `start_watch` waits for up to a second until the first
-    /// report is written. If it fails because of a refusal, that report stays for 15 s. As with a lock, `close` fails if
-    /// it cannot remove the report.
+    /// end. It never delays a configuration. It is removed when the watch ends or the client is closed. If etcd has
+    /// answered its read, `start_watch` waits for up to a second until the first report is written. As with a lock,
+    /// `close` fails if it cannot remove the report.
     pub fn report(self, report: bool) -> Self {
         self.set_up(|setup| setup.report = report)
     }
@@ -237,7 +221,7 @@ impl<T: DeserializeOwned + Send + Sync + 'static, State> Manager<T, State> {
     }
 
     /// Sets a function that refuses a configuration by returning the reason. It must return quickly, because it is
-    /// called whenever a configuration is read or written.
+    /// called whenever a configuration is read or written. Errors quote the reason, so keep secrets out of it.
     pub fn validate<E>(mut self, validator: impl Fn(&T) -> Result<(), E> + Send + Sync + 'static) -> Self
     where
         E: Into<Box<dyn StdError + Send + Sync>>,

@@ -129,8 +129,7 @@ impl<T> Conversion<T> {
     }
 }
 
-/// The keys of the field that an error calls missing; none if serde does not show where it is missing. None for any
-/// other error.
+/// The path of the missing field; an empty path if it is unknown. `None` if the error is of another kind.
 pub(super) fn missing_field(error: &Mismatch, visit: &Visit) -> Option<Vec<String>> {
     let (Cause::MissingField(name), mut keys) = (error.cause(), error.keys()) else { return None };
     let is_in_list =

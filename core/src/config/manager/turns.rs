@@ -36,7 +36,7 @@ impl Turns {
         if let Some(mut previous) = previous
             && previous.wait_for(|has_begun| *has_begun).await.is_ok()
         {
-            // Its end and the timeout mean the same.
+            // Continue when the previous turn ends, or at the timeout.
             let _ = tokio::time::timeout(TURN_TIMEOUT, previous.changed()).await;
         }
         has_begun.send_replace(true);

@@ -1,6 +1,7 @@
 //! Configuration manager: changing one value
 //!
-//! Paths are written as for snapshots. These calls say what changes, while a write must infer it.
+//! Paths are written as for snapshots. These calls store exactly the given path, while gocore_etcd_config_manager_write
+//! stores whatever differs from the active configuration.
 
 use std::ffi::{c_char, c_void};
 
@@ -18,19 +19,18 @@ use crate::config::manager::gocore_etcd_config_manager;
 /// Changes the value at `path` in the base, after validating the result, and applies it.
 ///
 /// `json` is one JSON value, such as 8080, "db" with its quotes, or [1, 2]. It replaces what the base has there, also a
-/// whole map or list. What is stored need not be valid, so this repairs a value that the validator refuses. If another
-/// client saves meanwhile, the new result is validated again. If a higher layer hides the value, a warning is logged.
-/// `message` may be NULL; a base with a history records it, and others refuse it. `timeout_ms`: as for
-/// gocore_etcd_config_manager_read. Each request to etcd takes at most the client's request timeout.
+/// whole map or list. What is stored need not be valid, so a call with a refused value's own path can repair it. If
+/// another client saves meanwhile, the new result is validated again. If a higher layer hides the value, a warning is
+/// logged. `message` may be NULL; a base with a history records it, and others refuse it. `timeout_ms`: as for
+/// gocore_etcd_config_manager_read.
 ///
 /// Without a timeout, the call can retry for ever while another client keeps saving. In `path`, the index after the
 /// last item of a list adds one.
 ///
-/// Ownership: borrows `manager`; the caller frees `*err`. Threads: any; blocks, and runs the validator. Errors:
-/// INVALID_ARGUMENT, also if the result is refused, or if the path leads into a scalar or beyond the end of a list;
-/// MALFORMED if the base is not valid YAML; READ_ONLY; RESOURCE_EXHAUSTED if it is too large for etcd; UNAVAILABLE,
-/// DEADLINE_EXCEEDED if the base cannot be reached: gocore_etcd_error_maybe_applied says whether it may be stored
-/// nevertheless; PERMISSION_DENIED; CLOSED. After an error the active configuration stays. Since 0.4.
+/// Ownership: borrows `manager`; the caller frees `*err`. Threads: any; blocks, and runs the validator. Errors: those
+/// of any request; INVALID_ARGUMENT if the result is refused, or if the path leads into a scalar or beyond the end of a
+/// list; MALFORMED if the base is not valid YAML; READ_ONLY. After an error the active configuration stays, and
+/// gocore_etcd_error_maybe_applied says whether the value may be stored. Since 0.4.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_config_manager_set(
     manager: *mut gocore_etcd_config_manager,
