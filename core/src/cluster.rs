@@ -19,9 +19,8 @@ use crate::transport::wire::{CompactionRequest, MemberListRequest};
 /// A handle that is cheap to clone and keeps its client alive.
 ///
 /// # Failure
-/// Each call is retried until its deadline, which [`Cluster::with_timeout`] or the client's request timeout sets. Then
-/// it fails with DeadlineExceeded or Unavailable. With authentication, some versions of etcd allow these calls only to
-/// root; other users get PermissionDenied. After the client was closed, each call fails with Closed.
+/// Each call is retried until its deadline, which [`Cluster::with_timeout`] or the client's request timeout sets. With
+/// authentication, some versions of etcd allow these calls only to root; other users get PermissionDenied.
 ///
 /// # Examples
 /// ```no_run
@@ -58,7 +57,7 @@ impl Cluster {
     /// 1 request, no proposal.
     ///
     /// # Errors
-    /// See [`Cluster`].
+    /// [Those of any request](crate#errors).
     ///
     /// # Cancel safety
     /// Safe.
@@ -77,7 +76,7 @@ impl Cluster {
     /// A client with TLS never uses an `http://` URL.
     ///
     /// # Errors
-    /// Only if no member answers with the list of members; see [`Cluster`].
+    /// [Those of any request](crate#errors), but only if no member answers with the list of members.
     ///
     /// # Cancel safety
     /// Safe.
@@ -97,7 +96,7 @@ impl Cluster {
     /// 1 request, no proposal.
     ///
     /// # Errors
-    /// PermissionDenied if the user may not read below the client's prefix. See also [`Cluster`].
+    /// [Those of any request](crate#errors); PermissionDenied if the user may not read below the client's prefix.
     ///
     /// # Cancel safety
     /// Safe.
@@ -112,7 +111,8 @@ impl Cluster {
     /// 1 request, 1 proposal.
     ///
     /// # Errors
-    /// InvalidArgument if `revision` is not above 0, or if the store has not reached it. See also [`Cluster`].
+    /// [Those of any request](crate#errors); InvalidArgument if `revision` is not above 0, or if the store has not
+    /// reached it.
     ///
     /// # Cancel safety
     /// The history may be removed or not.

@@ -12,10 +12,9 @@
 //! is a transaction with another one inside it, even if both only read.
 //!
 //! # Failure
-//! Every request ends at its deadline, which [`Kv::with_timeout`] or the client's request timeout sets. A request that
-//! was never sent is sent to another member. Reads are retried. A write that may have been applied is not retried: its
-//! error has [`maybe_applied`](crate::Error::maybe_applied) set. It may still be applied later, so reading the key
-//! does not settle it. Repeat it only if both copies have a condition that lets at most one succeed.
+//! Every request ends at its deadline, which [`Kv::with_timeout`] or the client's request timeout sets. A write whose
+//! error has [`maybe_applied`](crate::Error::maybe_applied) set may still be applied later, and the client does not
+//! send it again. See "Repeating a write safely" in `docs/errors.md`.
 //!
 //! # Cancel safety
 //! Dropping the future of a read has no effect. Dropping the future of a write leaves it unknown whether it was
@@ -67,7 +66,7 @@ impl Kv {
     /// wait for about a millisecond, so that the gets of threads share requests too.
     ///
     /// # Errors
-    /// InvalidArgument for an empty key. Otherwise as described in the [module documentation](crate::kv).
+    /// [Those of any request](crate#errors); InvalidArgument for an empty key.
     pub async fn get(&self, key: impl Into<Vec<u8>>) -> Result<Option<KeyValue>> {
         self.client.get_batcher().get(self.kv_client.clone().with_op("kv.get"), self.client.tasks(), key.into()).await
     }
@@ -75,8 +74,8 @@ impl Kv {
     /// Reads a range.
     ///
     /// # Errors
-    /// InvalidArgument for an empty key or an end that is not after the key. Compacted if the requested revision was
-    /// compacted.
+    /// [Those of any request](crate#errors); InvalidArgument for an empty key or an end that is not after the key.
+    /// Compacted if the requested revision was compacted.
     pub async fn list(&self, range: Range) -> Result<Listing> {
         self.kv_client.clone().with_op("kv.list").list(range).await
     }
@@ -91,7 +90,7 @@ impl Kv {
     /// Writes a key. Returns the revision of the write.
     ///
     /// # Errors
-    /// As described in the [module documentation](crate::kv). Check [`Error::maybe_applied`].
+    /// [Those of any request](crate#errors). Check [`Error::maybe_applied`].
     pub async fn put(&self, key: impl Into<Vec<u8>>, value: impl Into<Vec<u8>>) -> Result<i64> {
         self.put_under(key, value, 0).await
     }
@@ -99,7 +98,7 @@ impl Kv {
     /// Writes a key under a lease: when the lease ends, the key is deleted. Returns the revision of the write.
     ///
     /// # Errors
-    /// NotFound if the lease does not exist.
+    /// [Those of any request](crate#errors), and NotFound if the lease does not exist.
     pub async fn put_under(&self, key: impl Into<Vec<u8>>, value: impl Into<Vec<u8>>, lease: i64) -> Result<i64> {
         self.kv_client.clone().with_op("kv.put").put(key.into(), value.into(), lease, CallKind::Write).await
     }
@@ -122,9 +121,8 @@ impl Kv {
     /// Deletes a key or a range. Returns the number of deleted keys.
     ///
     /// # Errors
-    /// InvalidArgument if the range has a limit, a revision, a bound such as `created_until`, or `count_only`: etcd
-    /// would delete all its keys. Other errors as described in the [module documentation](crate::kv). Check
-    /// [`Error::maybe_applied`].
+    /// As for [`Kv::put`]. InvalidArgument if the range has a limit, a revision, a bound such as `created_until`, or
+    /// `count_only`: etcd would delete all its keys.
     pub async fn delete(&self, range: impl Into<Range>) -> Result<u64> {
         self.kv_client.clone().with_op("kv.delete").delete(range.into()).await
     }
@@ -148,16 +146,13 @@ impl Kv {
         self.kv_client.clone().with_op("kv.delete_with_prev").delete_and_report(range.into(), true).await
     }
 
-    /// Executes a transaction.
+    /// Executes a transaction. Conditions that do not hold are not an error: [`TxnResult::succeeded`] is then false.
     ///
     /// # Errors
-    /// InvalidArgument for an invalid key, range or lease; nothing is sent then. Also InvalidArgument if the server
-    /// refuses the transaction because it has too many operations or writes a key twice ([`Txn`] lists the limits);
-    /// nothing is applied then. Lost if a guard does not hold, in the cases that [`Txn::guarded_by`] lists; nothing
-    /// is written then. Other conditions that do not hold are not an error:
-    /// [`TxnResult::succeeded`] is false. PermissionDenied if the user lacks a permission for any of its keys, in
-    /// either branch. A put under a lease also needs the permission for all other keys of that lease. NotFound if a
-    /// lease has ended, and Compacted if the revision of a read is gone.
+    /// [Those of any request](crate#errors). InvalidArgument for an invalid key, range or lease, or beyond the limits
+    /// of a [`Txn`]. Lost in some cases of a lost [guard](Txn::guarded_by); nothing is written then. PermissionDenied
+    /// if the user lacks a permission for a key in either branch. NotFound if a lease has ended, and Compacted if the
+    /// revision of a read is gone.
     ///
     /// etcd does not say which key has caused a refusal. So such an error has a [key](Error::key) only if the
     /// transaction has just one.

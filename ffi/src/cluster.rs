@@ -1,7 +1,7 @@
 //! Cluster
 //!
 //! The members of the cluster and their status, the current revision, and compaction. Each call is retried until its
-//! timeout.
+//! timeout. Some versions of etcd allow these calls only to root; other users get PERMISSION_DENIED.
 
 pub mod members;
 pub mod raw_call;
@@ -75,9 +75,7 @@ fn compact(op: &'static str, client: &ClientShared, revision: i64, timeout_ms: i
 ///
 /// `timeout_ms`: 0 is the client's request timeout. Cost: one request, no proposal.
 ///
-/// Ownership: the caller frees `*listing` and `*err`. Threads: any; blocks. Errors: INVALID_ARGUMENT;
-/// PERMISSION_DENIED if etcd allows it
-/// only to root; UNAVAILABLE, DEADLINE_EXCEEDED if etcd is unavailable; CLOSED. Since 0.3.
+/// Ownership: the caller frees `*listing` and `*err`. Threads: any; blocks. Errors: those of any request. Since 0.3.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_cluster_members(
     client: *mut gocore_etcd_client,
@@ -129,9 +127,7 @@ pub extern "C" fn gocore_etcd_cluster_members_async(
 /// `timeout_ms`: 0 is the client's request timeout. Cost: one request, and one on a new connection for each of these
 /// addresses; no proposal.
 ///
-/// Ownership: the caller frees `*listing` and `*err`. Threads: any; blocks. Errors: INVALID_ARGUMENT;
-/// PERMISSION_DENIED if etcd allows it
-/// only to root; UNAVAILABLE, DEADLINE_EXCEEDED if etcd is unavailable; CLOSED. Since 0.3.
+/// Ownership: the caller frees `*listing` and `*err`. Threads: any; blocks. Errors: those of any request. Since 0.3.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_cluster_status(
     client: *mut gocore_etcd_client,
@@ -178,9 +174,8 @@ pub extern "C" fn gocore_etcd_cluster_status_async(
 ///
 /// `timeout_ms`: 0 is the client's request timeout. Cost: one request, no proposal.
 ///
-/// Ownership: the caller frees `*err`. Threads: any; blocks. Errors: INVALID_ARGUMENT;
-/// PERMISSION_DENIED if the user may not read below the
-/// client's prefix; UNAVAILABLE, DEADLINE_EXCEEDED if etcd is unavailable; CLOSED. Since 0.3.
+/// Ownership: the caller frees `*err`. Threads: any; blocks. Errors: those of any request; PERMISSION_DENIED if the
+/// user may not read below the client's prefix. Since 0.3.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_cluster_revision(
     client: *mut gocore_etcd_client,
@@ -231,9 +226,8 @@ pub extern "C" fn gocore_etcd_cluster_revision_async(
 ///
 /// `timeout_ms`: 0 is the client's request timeout. Cost: one request, one proposal.
 ///
-/// Ownership: the caller frees `*err`. Threads: any; blocks. Errors: INVALID_ARGUMENT if `revision` is not above 0 or
-/// was not reached yet; PERMISSION_DENIED if etcd allows it only to root; UNAVAILABLE, DEADLINE_EXCEEDED if etcd is
-/// unavailable; CLOSED. Since 0.3.
+/// Ownership: the caller frees `*err`. Threads: any; blocks. Errors: those of any request; INVALID_ARGUMENT if
+/// `revision` is not above 0 or was not reached yet. Since 0.3.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_cluster_compact(
     client: *mut gocore_etcd_client,

@@ -2,9 +2,9 @@
 //!
 //! Keys are absolute: the client's prefix is not added (gocore_etcd_client_key builds a key below the prefix). Each
 //! call is one request. A read needs no proposal. A write is one raft proposal, and so is a transaction with a write in
-//! either branch, even if its conditions do not hold. A write that may have been applied is not sent again:
-//! gocore_etcd_error_maybe_applied is true for its error. It may still be applied later, so reading the key does not
-//! settle it. Repeat it only if both copies have a condition that lets at most one succeed.
+//! either branch, even if its conditions do not hold. If gocore_etcd_error_maybe_applied is true for the error of a
+//! write, it may still be applied later, and the client does not send it again. See "Repeating a write safely" in
+//! docs/errors.md.
 
 pub mod callbacks;
 pub mod entry;
@@ -192,12 +192,11 @@ pub(crate) fn delete(
 
 /// Reads one key. `*entry` is the entry, or NULL if the key does not exist. Both are GOCORE_ETCD_STATUS_OK.
 ///
-/// `options` may be NULL. `timeout_ms`: 0 is the client's request timeout. Cost: one request, no proposal. Threads that
-/// read at the same time, without a revision, may share one request.
+/// `options` may be NULL. `timeout_ms`: 0 is the client's request timeout. Threads that read at the same time, without
+/// a revision, may share one request.
 ///
-/// Ownership: the caller frees `*entry` and `*err`. Threads: any; blocks. Errors: INVALID_ARGUMENT; UNAVAILABLE,
-/// DEADLINE_EXCEEDED if etcd is unavailable; COMPACTED if the requested revision was compacted; PERMISSION_DENIED;
-/// CLOSED. Since 0.1.
+/// Ownership: the caller frees `*entry` and `*err`. Threads: any; blocks. Errors: those of any request; COMPACTED if
+/// the requested revision was compacted. Since 0.1.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_kv_get(
     client: *mut gocore_etcd_client,
@@ -251,9 +250,8 @@ pub extern "C" fn gocore_etcd_kv_list(
 ///
 /// `options` may be NULL. `timeout_ms`: 0 is the client's request timeout.
 ///
-/// Ownership: the caller frees `*err`. Threads: any; blocks. Errors: INVALID_ARGUMENT; NOT_FOUND if the lease does not
-/// exist; UNAVAILABLE, DEADLINE_EXCEEDED if etcd is unavailable: gocore_etcd_error_maybe_applied says whether the key
-/// may have been written; RESOURCE_EXHAUSTED; PERMISSION_DENIED; CLOSED. Since 0.1.
+/// Ownership: the caller frees `*err`. Threads: any; blocks. Errors: those of any request; NOT_FOUND if the lease does
+/// not exist. Since 0.1.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_kv_put(
     client: *mut gocore_etcd_client,
@@ -282,8 +280,8 @@ pub extern "C" fn gocore_etcd_kv_put(
 /// `options` may be NULL: then it is this one key. Only its fields `scope` and `end` can be used for deleting.
 /// `timeout_ms`: 0 is the client's request timeout.
 ///
-/// Ownership: the caller frees `*err`. Threads: any; blocks. Errors: as for gocore_etcd_kv_put. It is not an error if
-/// there was nothing to delete. Since 0.1.
+/// Ownership: the caller frees `*err`. Threads: any; blocks. Errors: those of any request. It is not an error if there
+/// was nothing to delete. Since 0.1.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_kv_delete(
     client: *mut gocore_etcd_client,

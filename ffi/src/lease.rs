@@ -64,9 +64,9 @@ pub(crate) fn grant(op: &'static str, client: &ClientShared, ttl_ms: i64) -> Res
 /// There is no default. `timeout_ms`: at most the client's request timeout, which 0 selects. Cost: one request, one
 /// proposal; then one message every third of the TTL.
 ///
-/// Ownership: the caller frees `*lease` and `*err`. Threads: any; blocks for one request. Errors: INVALID_ARGUMENT,
-/// also for a `ttl_ms` of 0; UNAVAILABLE, DEADLINE_EXCEEDED if etcd is unavailable: a lease that may have been granted
-/// is revoked in the background; CLOSED. Since 0.2.
+/// Ownership: the caller frees `*lease` and `*err`. Threads: any; blocks for one request. Errors: those of any request;
+/// INVALID_ARGUMENT for a `ttl_ms` of 0. After an error, a lease that may have been granted is revoked in the
+/// background. Since 0.2.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_lease_grant(
     client: *mut gocore_etcd_client,

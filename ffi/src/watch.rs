@@ -1,9 +1,6 @@
 //! Watch
 //!
-//! A watch returns a snapshot of the current keys first, then every change, in the order of revisions and each one
-//! once. It continues until the subscription ends, also after lost connections, restarts and failovers. Some changes
-//! can no longer be read: after a compaction, after a restore of the cluster, or when a slow callback has more unread
-//! changes than are kept. Then a new snapshot follows, so no change is missed silently.
+//! A watch reports the keys of a range and their changes to a callback.
 
 pub mod update;
 
@@ -27,8 +24,12 @@ use crate::watch::update::gocore_etcd_kv_update;
 pub type gocore_etcd_kv_watch_callback =
     Option<extern "C" fn(user_data: *mut c_void, update: *const gocore_etcd_kv_update)>;
 
-/// Watches the range that `key` and `options` select: `callback` receives a snapshot of its keys first, and then every
-/// change. `*subscription` is the subscription.
+/// Watches the range that `key` and `options` select: `callback` receives a snapshot of its keys, then each change
+/// once, in order, also across lost connections. `*subscription` is the subscription.
+///
+/// For a slow callback or after a compaction, the watch can report only the newest change of each key, or a new
+/// snapshot. After a restore without `--bump-revision --mark-compacted`, it can keep wrong data without a sign. See "No
+/// missed changes" in docs/errors.md.
 ///
 /// `options` may be NULL: then it is this one key. Its fields `scope`, `end`, `start_revision`, `prev_kv`, `no_put`,
 /// `no_delete`, `lossless` and `no_snapshot` can be used for watching.
@@ -38,19 +39,13 @@ pub type gocore_etcd_kv_watch_callback =
 /// as lost. While etcd is unavailable, the watch waits. If etcd denies access to the range, this is reported once, as
 /// GOCORE_ETCD_UPDATE_PROBLEM, and the watch tries again.
 ///
-/// A callback that returns within a second receives every change. If none begins for longer, and more than 4,096
-/// changes or 32 MiB wait, it receives only the newest change of each key, and if that is still too much, a new
-/// snapshot. With `lossless`, the watch pauses instead, and only its first update can be a snapshot. If etcd no longer
-/// has its next changes, after a compaction or a restore, its last update is a GOCORE_ETCD_UPDATE_PROBLEM with the
-/// status COMPACTED (see gocore_etcd_error_compact_revision).
-///
-/// For a lossless watch, let etcd keep its history for longer than the longest outage or break of the consumer. With
-/// etcd older than 3.4.31 or 3.5.13, or with its gRPC proxy, add 20 minutes, because there an idle watch takes that
-/// long to learn the current revision.
+/// With `lossless`, the watch pauses for a slow callback, and only its first update can be a snapshot. If etcd no
+/// longer has its next changes, its last update is a GOCORE_ETCD_UPDATE_PROBLEM with the status COMPACTED (see
+/// gocore_etcd_error_compact_revision). See "Every change, for a queue or a log" in docs/keys.md.
 ///
 /// With a `start_revision`, the watch starts with the changes of that revision instead of a snapshot. If the store has
-/// not reached the revision yet, the watch waits for it. A snapshot still comes first if the changes are not available,
-/// because etcd has compacted them or refuses the watch at first, so no change is missed silently.
+/// not reached the revision yet, the watch waits for it. If etcd has compacted these changes, a snapshot still comes
+/// first, but a lossless watch ends with COMPACTED.
 ///
 /// With `no_snapshot` and no `start_revision`, the watch has every write that begins after this call has returned. For
 /// that, the call reads the current revision: it blocks for at most the client's request timeout, and has the errors of

@@ -17,7 +17,7 @@ class Cluster {
 public:
     explicit Cluster(gocore_etcd_client *client) noexcept : client_(client) {}
 
-    /// The members, sorted by name. Needs a quorum. Empty on an error.
+    /// The members, sorted by name. Empty on an error. See gocore_etcd_cluster_members.
     std::vector<Member> members(Timeout timeout, Error &error) const noexcept
     {
         return detail::catch_oom(error, [&] {
@@ -38,9 +38,7 @@ public:
                                                  gocore_etcd_member_listing_free, detail::copy_members>(
             std::forward<Handler>(handler), error, start);
     }
-    /// The status of each member, sorted by name. Works without a quorum. The members are asked at the client's
-    /// endpoints and at the URLs that they advertise. One that does not answer has an `error`; the call waits for it
-    /// until the timeout. Empty on an error.
+    /// The status of each member, sorted by name. Empty on an error. See gocore_etcd_cluster_status.
     std::vector<MemberStatus> status(Timeout timeout, Error &error) const noexcept
     {
         return detail::catch_oom(error, [&] {
@@ -61,7 +59,7 @@ public:
                                                  gocore_etcd_member_listing_free, detail::copy_status>(
             std::forward<Handler>(handler), error, start);
     }
-    /// The current revision of the store. 0 on an error.
+    /// The current revision of the store. 0 on an error. See gocore_etcd_cluster_revision.
     int64_t revision(Timeout timeout, Error &error) const noexcept
     {
         int64_t result = 0;
@@ -77,8 +75,8 @@ public:
         };
         return detail::call_async_with_number<int64_t>(std::forward<Handler>(handler), error, start);
     }
-    /// Removes the history before a revision, for all keys of all users. It is not an error if that history was removed
-    /// already. False on an error. The handler of compact_async is `handler(Error)`.
+    /// Removes the history before a revision, for all keys of all users. False on an error. The handler of
+    /// compact_async is `handler(Error)`. See gocore_etcd_cluster_compact.
     bool compact(int64_t before, Timeout timeout, Error &error) const noexcept
     {
         return gocore_etcd_cluster_compact(client_, before, timeout.for_request(),

@@ -32,7 +32,7 @@ struct Entry {
 /// The result of reading a range.
 struct Listing {
     std::vector<Entry> entries;
-    /// The number of keys in the range, regardless of the limit.
+    /// The number of keys in the range, regardless of the limit. A later page counts only the keys from that page on.
     uint64_t count = 0;
     bool more = false;
     /// The revision at which the keys were read. All pages have that of the first.

@@ -56,7 +56,7 @@ public:
     explicit Kv(gocore_etcd_client *client) noexcept : client_(client) {}
     gocore_etcd_client *get() const noexcept { return client_; }
 
-    /// Reads one key. Empty if it does not exist, and on an error.
+    /// Reads one key. Empty if it does not exist, and on an error. See gocore_etcd_kv_get.
     std::optional<Entry> get(std::string_view key, const GetOptions &options, Error &error) const noexcept
     {
         const gocore_etcd_get_options c_options = detail::to_c(options);
@@ -80,7 +80,7 @@ public:
         return detail::call_async_copying_result<std::optional<Entry>, gocore_etcd_kv_entry, gocore_etcd_kv_entry_free,
                                                  detail::copy_of>(std::forward<Handler>(handler), error, start);
     }
-    /// Reads a range of keys.
+    /// Reads a range of keys. See gocore_etcd_kv_list.
     Listing list(const Range &range, Timeout timeout, Error &error) const noexcept
     {
         return list_filtered(range, {}, timeout, error);
@@ -116,7 +116,7 @@ public:
         return detail::call_async_copying_result<Listing, gocore_etcd_kv_listing, gocore_etcd_kv_listing_free,
                                                  detail::copy_of>(std::forward<Handler>(handler), error, start);
     }
-    /// Writes a key. Returns the revision.
+    /// Writes a key. Returns the revision. See gocore_etcd_kv_put.
     int64_t put(std::string_view key, std::string_view value, const PutOptions &options, Error &error) const noexcept
     {
         return detail::put(key, value, options,
@@ -132,7 +132,7 @@ public:
             return gocore_etcd_kv_put_async(client_, args..., detail::ErrorOut(error));
         });
     }
-    /// Deletes a key or a range. Returns the number of deleted keys.
+    /// Deletes a key or a range. Returns the number of deleted keys. See gocore_etcd_kv_delete.
     uint64_t remove(const Range &range, Timeout timeout, Error &error) const noexcept
     {
         const gocore_etcd_range_options options = detail::to_c(range);
@@ -151,8 +151,8 @@ public:
                                                timeout.for_request(), callback..., detail::ErrorOut(error));
         });
     }
-    /// Executes a transaction. Conditions that do not hold are not an error: TxnResult::succeeded is then false. A guard
-    /// that does not hold is the error LOST, in the cases that Txn::guarded_by describes.
+    /// Executes a transaction. Conditions that do not hold are not an error: TxnResult::succeeded is then false. See
+    /// gocore_etcd_kv_txn.
     TxnResult commit(const Txn &txn, Timeout timeout, Error &error) const noexcept
     {
         using Result = detail::Handle<gocore_etcd_txn_result, gocore_etcd_txn_result_free>;

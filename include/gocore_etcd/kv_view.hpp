@@ -10,8 +10,8 @@
 #if __cplusplus >= 201703L
 GOCORE_ETCD_BEGIN
 
-/// A local copy of a range of keys. It is kept up to date in the background, and reading it needs no request. While
-/// etcd is unavailable, it keeps its last content.
+/// A local copy of a range of keys. It is kept up to date in the background, and reading it needs no request. It has
+/// the guarantee of Kv::watch, with its exception for a restore. See gocore_etcd_kv_view_new.
 class [[nodiscard]] KvView {
 public:
     KvView() noexcept = default;
@@ -22,9 +22,8 @@ public:
     size_t size() const noexcept { return gocore_etcd_kv_view_len(handle_.get()); }
     /// The revision of the store up to which the view contains all changes. 0 before the first read.
     int64_t revision() const noexcept { return gocore_etcd_kv_view_revision(handle_.get()); }
-    /// How long changes may have been missing from the view. Zero while changes arrive as they happen. If etcd stops
-    /// answering without closing the connection, the age stays 0 until the client notices that: within 6 s, or 25 s
-    /// behind etcd's gRPC proxy.
+    /// How long changes may have been missing from the view. Zero while changes arrive as they happen. See
+    /// gocore_etcd_kv_view_age.
     Milliseconds age() const noexcept { return Milliseconds(gocore_etcd_kv_view_age(handle_.get())); }
 
     /// One key. Empty if the view does not have it, and on an error.
@@ -45,15 +44,16 @@ public:
             return Listing(listing.get());
         });
     }
-    /// Waits until the range was read and has at least `min_keys` keys. `timeout`: by default there is none. False
-    /// on an error.
+    /// Waits until the range was read and has at least `min_keys` keys. `timeout`: by default there is none. False on
+    /// an error. See gocore_etcd_kv_view_wait_synced.
     bool wait_synced(size_t min_keys, Timeout timeout, const CancelToken *cancel, Error &error) const noexcept
     {
         return gocore_etcd_kv_view_wait_synced(handle_.get(), min_keys, timeout.for_wait(), detail::handle_of(cancel),
                                                detail::ErrorOut(error)) == GOCORE_ETCD_STATUS_OK;
     }
     /// Runs `handler(int64_t revision, Error problem)` as soon as the range was read, and then whenever the view has
-    /// changed. `problem` says why it cannot be read, and otherwise converts to false. Empty on an error.
+    /// changed. `problem` says why it cannot be read, and otherwise converts to false. Empty on an error. See
+    /// gocore_etcd_kv_view_on_change.
     template <typename Handler> Subscription on_change(Handler &&handler, Error &error) const noexcept
     {
         const gocore_etcd_kv_view_callback callback = [](void *data, int64_t at, const gocore_etcd_error *problem) {

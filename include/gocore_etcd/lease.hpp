@@ -10,7 +10,8 @@
 #if __cplusplus >= 201703L
 GOCORE_ETCD_BEGIN
 
-/// A lease that is kept alive. The destructor releases it in the background, which deletes its keys.
+/// A lease that is kept alive. The destructor releases it in the background, which deletes its keys. So keep it in a
+/// variable: `kv.put(key, value, {client.lease(10s).id()})` loses the key at once.
 class [[nodiscard]] Lease
     : public Losable<gocore_etcd_lease, gocore_etcd_lease_loss_reason, gocore_etcd_lease_wait_lost,
                      gocore_etcd_lease_on_lost, gocore_etcd_lease_free> {
@@ -24,7 +25,7 @@ public:
     /// Whether the lease is alive. This is a wait-free read. Once false, it stays false, and the keys are deleted soon.
     bool is_alive() const noexcept { return gocore_etcd_lease_is_alive(handle_.get()); }
 
-    /// Revokes the lease, which deletes its keys. False on an error. It takes at most the client's request timeout.
+    /// Revokes the lease, which deletes its keys. False on an error. See gocore_etcd_lease_release.
     bool release(Timeout timeout, Error &error) const noexcept
     {
         return gocore_etcd_lease_release(handle_.get(), timeout.for_request(), detail::ErrorOut(error)) ==
@@ -55,13 +56,11 @@ public:
 #endif
 };
 
-/// The functions of Client for leases. `ttl`: how long the lease and its keys remain after this process has died or
-/// lost its network connection. Values below 1 s are raised to 1 s, and fractions are rounded up. The server may grant
-/// a longer TTL, which then applies. There is no default.
+/// The functions of Client for leases.
 template <typename Client> class WithLeases {
 public:
-    /// Grants a lease and keeps it alive until it is released. Empty on an error. It takes at most the client's request
-    /// timeout.
+    /// Grants a lease and keeps it alive until it is released. `ttl`: how long its keys remain after this process has
+    /// died. Empty on an error. See gocore_etcd_lease_grant.
     [[nodiscard]] std::optional<Lease> lease(Duration ttl, Timeout timeout, Error &error) const noexcept
     {
         gocore_etcd_lease *lease = nullptr;

@@ -66,8 +66,7 @@ public:
     explicit Leases(gocore_etcd_client *client) noexcept : client_(client) {}
 
     /// Grants a lease and returns its id, for PutOptions::lease and Op::put. `ttl`: how long it lives without a
-    /// renewal. Values below 1 s are raised to 1 s, and fractions are rounded up. The server may grant a longer TTL,
-    /// which then applies. `ttl` has no default.
+    /// renewal. See gocore_etcd_leases_grant.
     int64_t grant(Duration ttl, Timeout timeout, Error &error) const noexcept
     {
         int64_t id = 0;
@@ -82,9 +81,7 @@ public:
                                                   detail::ErrorOut(error));
         });
     }
-    /// As grant, with an id that the caller chooses. False on an error, which is ALREADY_EXISTS if the id was taken
-    /// before this call. This is a write like a put. If its response is lost, it is not sent again, and the lease is
-    /// not revoked, because a lease with this id may be that of another program. Check Error::maybe_applied.
+    /// As grant, with an id that the caller chooses. False on an error. See gocore_etcd_leases_grant_with_id.
     bool grant_with_id(int64_t id, Duration ttl, Timeout timeout, Error &error) const noexcept
     {
         return gocore_etcd_leases_grant_with_id(client_, id, ttl.count(), timeout.for_request(),
@@ -99,8 +96,7 @@ public:
                                                           detail::ErrorOut(error));
         });
     }
-    /// Renews a lease, so that its whole TTL begins again, and returns that TTL. The error is NOT_FOUND if the lease
-    /// does not exist (any more).
+    /// Renews a lease, so that its whole TTL begins again, and returns that TTL. See gocore_etcd_leases_renew.
     Milliseconds renew(int64_t id, Timeout timeout, Error &error) const noexcept
     {
         int64_t ttl = 0;
@@ -120,7 +116,7 @@ public:
         });
     }
     /// How long a lease still lives, and its keys if `keys` is set. Empty if the lease does not exist (any more), and
-    /// on an error.
+    /// on an error. See gocore_etcd_leases_time_to_live.
     std::optional<LeaseInfo> time_to_live(int64_t id, bool keys, Timeout timeout, Error &error) const noexcept
     {
         const gocore_etcd_time_to_live_options options = detail::time_to_live_options(keys);
@@ -144,8 +140,7 @@ public:
                                                  gocore_etcd_lease_info_free, detail::copy_lease>(
             std::forward<Handler>(handler), error, start);
     }
-    /// Revokes a lease, which deletes its keys. False on an error. It is not an error if the lease does not exist (any
-    /// more).
+    /// Revokes a lease, which deletes its keys. False on an error. See gocore_etcd_leases_revoke.
     bool revoke(int64_t id, Timeout timeout, Error &error) const noexcept
     {
         return gocore_etcd_leases_revoke(client_, id, timeout.for_request(), detail::ErrorOut(error)) ==
@@ -160,8 +155,7 @@ public:
                                                    detail::ErrorOut(error));
         });
     }
-    /// The ids of all leases of all clients, in ascending order. A lease that was just granted at another member may be
-    /// missing. Empty on an error.
+    /// The ids of all leases of all clients, in ascending order. Empty on an error. See gocore_etcd_leases_list.
     std::vector<int64_t> list(Timeout timeout, Error &error) const noexcept
     {
         return detail::catch_oom(error, [&] {

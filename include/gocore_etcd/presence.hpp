@@ -14,7 +14,7 @@ GOCORE_ETCD_BEGIN
 template <typename Kv> class WithPresence {
 public:
     /// Writes a key unless it exists, as one atomic operation. Returns the revision of the write; 0 if the key existed,
-    /// and on an error.
+    /// and on an error. See gocore_etcd_kv_put_if_absent.
     int64_t put_if_absent(std::string_view key, std::string_view value, const PutOptions &options,
                           Error &error) const noexcept
     {
@@ -35,8 +35,8 @@ public:
                                                       detail::ErrorOut(error));
         });
     }
-    /// Returns a key as soon as it exists. It keeps waiting while etcd is unavailable. `timeout`: by default there is
-    /// none. Empty on an error.
+    /// Returns a key as soon as it exists. `timeout`: by default there is none. Empty on an error. See
+    /// gocore_etcd_kv_wait_for.
     std::optional<Entry> wait_for(std::string_view key, Timeout timeout, const CancelToken *cancel,
                                   Error &error) const noexcept
     {

@@ -39,7 +39,7 @@ PutResult put_result(int64_t revision, gocore_etcd_kv_entry *entry, Error &error
 /// revision of a delete.
 template <typename Kv> class WithPrevious {
 public:
-    /// Writes a key and returns its previous value, as one atomic operation.
+    /// Writes a key and returns its previous value, as one atomic operation. See gocore_etcd_kv_put_with_prev.
     PutResult put_with_prev(std::string_view key, std::string_view value, const PutOptions &options,
                             Error &error) const noexcept
     {
@@ -69,8 +69,8 @@ public:
                                                       detail::ErrorOut(error));
         });
     }
-    /// Deletes a key or a range, and returns the deleted keys with their last values. The revision of the result is
-    /// that of the deletion.
+    /// Deletes a key or a range, and returns the deleted keys with their last values. See
+    /// gocore_etcd_kv_delete_with_prev.
     Listing remove_with_prev(const Range &range, Timeout timeout, Error &error) const noexcept
     {
         return remove_by(gocore_etcd_kv_delete_with_prev, range, timeout, error);
@@ -82,8 +82,8 @@ public:
         return start_remove(gocore_etcd_kv_delete_with_prev_async, range, timeout, std::forward<Handler>(handler),
                             error);
     }
-    /// Deletes a key or a range. The result has no entries. Its count is the number of deleted keys, and its revision
-    /// is that of the deletion, or the current one if nothing was deleted.
+    /// Deletes a key or a range, and returns the count and the revision, without entries. See
+    /// gocore_etcd_kv_delete_with_revision.
     Listing remove_with_revision(const Range &range, Timeout timeout, Error &error) const noexcept
     {
         return remove_by(gocore_etcd_kv_delete_with_revision, range, timeout, error);

@@ -64,7 +64,9 @@ constexpr int64_t revision_without_marker(int64_t revision) noexcept
     return is_serializable(revision) ? revision - serializable_marker : revision;
 }
 
-/// The length of the prefix that Range::prefix_len stands for.
+/// The length of the prefix that Range::prefix_len stands for. The constructors store the length, and `next_page`
+/// stores -2 - length, which marks a range that continues after a key even without a limit. The field takes the place
+/// of padding, because Range must keep its size (ABI).
 constexpr int32_t decode_prefix_len(int32_t prefix_len) noexcept
 {
     return prefix_len < -1 ? -2 - prefix_len : prefix_len;
@@ -87,11 +89,7 @@ struct Range {
     uint32_t limit = 0;
     Content content = Content::all;
     Order order = Order::key;
-    /// For a prefix: its length, which the constructors set. If a range with a `limit` then gets the last key of a page
-    /// and a NUL character as its `key`, it continues after that key. So pass a binary prefix, which may end with NUL,
-    /// to `Range::prefix` as a whole, and do not append it to `key`. Without a limit, `key` is always the prefix.
-    /// `next_page` stores -2 - length, to mark a range that continues after a key even without a limit.
-    /// (This field takes the place of padding, so that the size of Range is as in version 0.1.0.)
+    /// For `next_page`; do not set it. If a prefix ends with NUL, pass all of it to `Range::prefix`.
     int32_t prefix_len = -1;
     /// Reads the state at this revision; zero is the current one. Set it before calling `serializable`.
     int64_t revision = 0;
@@ -106,7 +104,8 @@ struct Range {
 
     /// Every key that begins with `prefix`. An empty prefix selects all keys.
     static Range prefix(std::string_view prefix) { return Range(Scope::prefix, prefix, {}); }
-    /// The keys from `first` up to but not including `end`.
+    /// The keys from `first` up to but not including `end`. With `std::string_view("\0", 1)` as `end`, all keys from
+    /// `first` on.
     static Range between(std::string_view first, std::string_view end) { return Range(Scope::between, first, end); }
 
     /// Sorts by key, descending, instead of in another `order`.
@@ -129,16 +128,14 @@ struct Range {
         order = static_cast<Order>(static_cast<int32_t>(field) + 1);
         return field == SortBy::key ? descending() : *this;
     }
-    /// Lets any member answer from its own data, without consulting the others (a serializable read). This also works
-    /// while the cluster has no quorum, and the response may be older than the last write.
+    /// Lets any member answer, perhaps with stale data. See `serializable` in gocore_etcd_range_options.
     Range &serializable() noexcept
     {
         revision = detail::serializable_marker + detail::revision_without_marker(revision);
         return *this;
     }
     /// The range of the next page, after `page` was read with this range and a limit. Empty after the last page, and on
-    /// an error. All pages are of the revision of the first one. A range that is not sorted by key has no pages,
-    /// because etcd can only continue after a key: that is the error INVALID_ARGUMENT.
+    /// an error. See gocore_etcd_kv_next_page.
     std::optional<Range> next_page(const Listing &page, Error &error) const noexcept
     {
         return detail::catch_oom(error, [&]() -> std::optional<Range> {

@@ -24,10 +24,10 @@ inline std::string copy_response(const gocore_etcd_raw_response *response)
 /// The functions of Client for raw calls.
 template <typename Client> class WithRawCalls {
 public:
-    /// Sends a unary call of etcd's API with the client's connections, TLS and token, and returns the response. Both
-    /// messages are protobuf bytes. `method` is the gRPC name, such as "/etcdserverpb.Maintenance/Alarm". Once the call
-    /// may have been applied, it is never sent again. Empty on an error. raw_call_async does not block:
-    /// `handler(std::string, Error)` runs exactly once, unless raw_call_async returns false.
+    /// Sends a unary call of etcd's API, and returns the response. Both messages are protobuf bytes. `method` is the
+    /// gRPC name, such as "/etcdserverpb.Maintenance/Alarm". Empty on an error. See gocore_etcd_client_raw_call.
+    /// raw_call_async does not block: `handler(std::string, Error)` runs exactly once, unless raw_call_async returns
+    /// false.
     std::string raw_call(const std::string &method, std::string_view request, Timeout timeout,
                          Error &error) const noexcept
     {

@@ -31,8 +31,8 @@ struct Op {
     {
         return {GOCORE_ETCD_OP_PUT, Range(key), std::string(value), lease, nullptr};
     }
-    /// As put. OpResult::entries has the key as it was before, or nothing if it did not exist. The user needs the
-    /// permission to read the key too.
+    /// As put. OpResult::entries has the key as it was before, or nothing if it did not exist. See
+    /// GOCORE_ETCD_OP_PUT_WITH_PREV.
     static Op put_with_prev(std::string_view key, std::string_view value, int64_t lease = 0)
     {
         return {GOCORE_ETCD_OP_PUT_WITH_PREV, Range(key), std::string(value), lease, nullptr};
@@ -47,8 +47,7 @@ struct Op {
     }
     /// Deletes a key or a range.
     static Op remove(Range range) { return {GOCORE_ETCD_OP_DELETE, std::move(range), {}, 0, nullptr}; }
-    /// As remove. OpResult::entries has the deleted keys with their last values. The user needs the permission to read
-    /// the keys too.
+    /// As remove. OpResult::entries has the deleted keys with their last values. See GOCORE_ETCD_OP_DELETE_WITH_PREV.
     static Op remove_with_prev(Range range)
     {
         return {GOCORE_ETCD_OP_DELETE_WITH_PREV, std::move(range), {}, 0, nullptr};
@@ -69,10 +68,9 @@ public:
     /// the background. If `lock` is empty (has no handle), the commit is refused. A transaction may have several such
     /// conditions, called guards; all must hold.
     ///
-    /// After a loss, the operations of then() never run. If there are other conditions and otherwise() writes, nothing
-    /// runs, and the commit fails with GOCORE_ETCD_STATUS_LOST. If guards are the only conditions, otherwise() is your
-    /// answer to a loss, and runs; without it, the commit fails in the same way. The section "Guards" of gocore_etcd.h
-    /// has all cases.
+    /// The operations of then() run only while the lock is held, unless a restore of etcd has brought back a former
+    /// owner. If guards are the only conditions, a loss causes the error LOST, unless there are operations of
+    /// otherwise(): those run, writes included. See "Transactions" in docs/keys.md.
     Txn &guarded_by(const Lock &lock)
     {
         guard_ = lock.get();

@@ -15,8 +15,7 @@ enum class Cmp : int32_t {
     less = GOCORE_ETCD_COMPARE_LESS,
 };
 
-/// One condition of a transaction. For a key that does not exist, revisions, version and lease are 0, and it has no
-/// value.
+/// One condition of a transaction. For a key that does not exist, revisions, version and lease are 0.
 struct Compare {
     int32_t target = GOCORE_ETCD_TARGET_CREATE_REVISION;
     std::string key;
@@ -50,7 +49,7 @@ struct Compare {
     {
         return {GOCORE_ETCD_TARGET_LEASE, std::string(key), cmp, lease, {}, {}};
     }
-    /// Compares the value, byte by byte.
+    /// Compares the value, byte by byte. If the key does not exist, the condition is false with every operator.
     static Compare value(std::string_view key, Cmp cmp, std::string_view value)
     {
         return {GOCORE_ETCD_TARGET_VALUE, std::string(key), cmp, 0, std::string(value), {}};

@@ -1,5 +1,4 @@
-// Watches: first a snapshot of the current keys, then every change, also after lost connections, restarts and
-// failovers.
+// Watches: first a snapshot of the current keys, then their changes.
 #ifndef GOCORE_ETCD_WATCH_HPP
 #define GOCORE_ETCD_WATCH_HPP
 
@@ -12,20 +11,17 @@ GOCORE_ETCD_BEGIN
 
 /// Options of a watch.
 struct GOCORE_ETCD_ABI_TAG WatchOptions {
-    /// Starts with the changes of this revision instead of a snapshot; zero starts with a snapshot. A snapshot still
-    /// comes first if those changes are no longer available.
+    /// Starts with the changes of this revision instead of a snapshot; zero starts with a snapshot. If etcd has
+    /// compacted these changes, a snapshot still comes first, but a lossless watch ends with COMPACTED.
     int64_t start_revision = 0;
     /// Whether each change includes the previous key-value pair, see WatchUpdate::prev_kv.
     bool prev_kv = false;
-    /// Whether to leave out puts, or deletes. Snapshots are complete nevertheless, and a coalesced update (only the
-    /// newest change of each key, for a slow handler) may be empty.
+    /// Whether to leave out puts, or deletes. Snapshots are complete nevertheless.
     bool no_put = false;
     bool no_delete = false;
     /// Whether the handler gets every change however slow it is: nothing is coalesced, and only the first update can be
-    /// a snapshot. If etcd no longer has the next changes, the last update is a problem with the status COMPACTED. So
-    /// let etcd keep its history for longer than the longest outage or break of the handler. With etcd older than
-    /// 3.4.31 or 3.5.13, or with its gRPC proxy, add 20 minutes, because there an idle watch takes that long to learn
-    /// the current revision.
+    /// a snapshot. If etcd no longer has the next changes, the last update is a problem with the status COMPACTED. See
+    /// "Every change, for a queue or a log" in docs/keys.md.
     bool lossless = false;
     /// False starts from now, unless there is a `start_revision`. The watch then has every write that begins after the
     /// call has returned. For that, the call blocks for one read, and has its errors.
@@ -35,12 +31,13 @@ struct GOCORE_ETCD_ABI_TAG WatchOptions {
 /// The functions of Kv for watches.
 template <typename Kv> class WithWatches {
 public:
-    /// Watches a range: `handler(const WatchUpdate &)` receives a snapshot of its keys first, and then every change, in
-    /// order and each one once, until the subscription ends. A range with settings for reading, such as a limit, is
-    /// refused. If changes can no longer be read, after a compaction or because the handler is too slow, a new snapshot
-    /// follows. Closing or destroying the client ends the watch, and no handler begins after that. Empty on an error.
+    /// Watches a range: `handler(const WatchUpdate &)` receives a snapshot of its keys, then each change once, in
+    /// order. A range with settings for reading, such as a limit, is refused. Closing or destroying the client ends the
+    /// watch. Empty on an error. See gocore_etcd_kv_watch.
     ///
-    /// Changes are coalesced only if no handler begins for a second while more than 4,096 changes or 32 MiB wait.
+    /// For a slow handler or after a compaction, the watch can report only the newest change of each key, or a new
+    /// snapshot. After a restore without `--bump-revision --mark-compacted`, it can keep wrong data without a sign. See
+    /// "No missed changes" in docs/errors.md.
     template <typename Handler> Subscription watch(const Range &range, Handler &&handler, Error &error) const noexcept
     {
         return watch(range, WatchOptions(), std::forward<Handler>(handler), error);

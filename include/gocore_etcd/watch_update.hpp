@@ -15,9 +15,10 @@ enum class UpdateKind : int32_t {
     snapshot = GOCORE_ETCD_UPDATE_SNAPSHOT,
     /// The changes of one revision, in no particular order.
     changes = GOCORE_ETCD_UPDATE_CHANGES,
-    /// The watch was connected or disconnected. While it is disconnected, changes are delayed, but none is lost.
+    /// The watch was connected or disconnected. While it is disconnected, changes are delayed.
     connected = GOCORE_ETCD_UPDATE_CONNECTED,
-    /// etcd denies access to the range. The watch tries again, and then continues where it was.
+    /// etcd denies access to the range. The watch tries again, and then continues where it was. Or, with the status
+    /// COMPACTED, a lossless watch has ended.
     problem = GOCORE_ETCD_UPDATE_PROBLEM,
 };
 
@@ -45,10 +46,8 @@ public:
 
     /// What the update reports.
     UpdateKind kind() const noexcept { return static_cast<UpdateKind>(gocore_etcd_kv_update_kind(get())); }
-    /// The revision of the snapshot or of the changes. 0 for the other kinds. Revisions never decrease, with one
-    /// exception: after the cluster was restored from a backup, a snapshot with a lower revision comes. So always
-    /// accept a snapshot as the current state, and never skip an update because its revision is not higher than the
-    /// last one.
+    /// The revision of the snapshot or of the changes. 0 for the other kinds. It can decrease after a restore, so never
+    /// skip an update because of its revision. See gocore_etcd_kv_update_revision.
     int64_t revision() const noexcept { return gocore_etcd_kv_update_revision(get()); }
     /// For UpdateKind::changes: whether the handler was so slow that only the newest change of each key is included.
     bool coalesced() const noexcept { return gocore_etcd_kv_update_coalesced(get()); }

@@ -34,7 +34,10 @@ class Listing:
     kvs: list[KeyValue]
     """The requested keys."""
     count: int
-    """The number of keys in the range, regardless of the limit and of bounds such as ``created_since``."""
+    """The number of keys in the range, regardless of the limit and of bounds such as ``created_since``.
+
+    A later page counts only the keys from that page on.
+    """
     more: bool
     """Whether there are more keys than the limit allowed."""
     revision: int
@@ -189,7 +192,10 @@ class Range:
 
     @classmethod
     def between(cls, first: Key, end: Key, **options: Unpack[RangeOptions]) -> Range:
-        """Select the keys from ``first`` up to but not including ``end``. An empty ``end`` selects only ``first``."""
+        """Select the keys from ``first`` up to but not including ``end``. An empty ``end`` selects only ``first``.
+
+        An ``end`` of one NUL byte selects all keys from ``first`` on.
+        """
         return cls(key_bytes(_OP, "first", first), key_bytes(_OP, "end", end), **options)
 
 
@@ -239,14 +245,13 @@ class Compare:
 
     @classmethod
     def value(cls, key: Key, cmp: Cmp, value: Value) -> Compare:
-        """Compare the value."""
+        """Compare the value. If the key does not exist, the condition is false with every operator."""
         return cls("value", key_bytes("kv.commit", "key", key), cmp, value_bytes("value", value))
 
     def until(self, end: Key) -> Compare:
         """Apply the condition to every key from this one up to but not including ``end``.
 
-        If there is no key in that range, etcd treats it as one key that does not exist: its revisions, version and
-        lease are 0, and a comparison of the value fails.
+        If there is no key in that range, etcd treats it as one key that does not exist.
         """
         return replace(self, end=key_bytes("kv.commit", "end", end))
 
@@ -329,7 +334,7 @@ class TxnResult(_AlwaysTrue):
     succeeded: bool
     """Whether all conditions held."""
     revision: int
-    """The revision of the transaction."""
+    """The revision of the transaction. 0 for a nested one."""
     results: list[OpResult]
     """One result for each operation, in order."""
 

@@ -17,8 +17,7 @@ class Cluster(ClusterBase):
     """Reads the members of the cluster, their status and the current revision, and compacts the history.
 
     Any thread may use it. ``timeout`` is in seconds and includes retries; by default it is the client's
-    ``request_timeout``. All methods raise DeadlineExceededError and UnavailableError if etcd is unavailable,
-    PermissionDeniedError if etcd allows the call only to root, and ClosedError.
+    ``request_timeout``. Some versions of etcd allow these calls only to root; other users get PermissionDeniedError.
 
     >>> [(status.is_leader, status.alarms) for status in client.cluster.status()]
     [(True, [])]
@@ -67,8 +66,8 @@ class WithCluster(ClientBase):
         >>> b"3." in client.raw_call("/etcdserverpb.Maintenance/Status")
         True
 
-        The call goes to any healthy member. It is treated as a write: once it may have been applied, it is never sent
-        again.
+        The call goes to any healthy member. It is treated as a write: once it may have been applied, the client does
+        not send it again.
 
         Args:
             method: the gRPC name, such as ``/etcdserverpb.Maintenance/Alarm``.
@@ -77,7 +76,7 @@ class WithCluster(ClientBase):
 
         Raises:
             InvalidArgumentError: ``method`` is not a unary method of etcd, or etcd cannot decode ``request``.
-            EtcdError: the error of the server, or etcd is unavailable; see ``maybe_applied``.
+            EtcdError: the error of the server.
 
         For a call that affects only one member, such as ``Defragment``, use a client with one endpoint. Streams
         (``Watch``, ``LeaseKeepAlive``, ``Snapshot``, ``Observe``) and methods that etcd 3.7 does not have are refused.

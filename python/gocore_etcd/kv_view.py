@@ -18,8 +18,10 @@ if TYPE_CHECKING:
 class KvView(KvViewBase):
     """A local copy of a range of keys that is kept up to date in the background. Any thread may use it.
 
-    ``len(view)`` and ``key in view`` work. While etcd is unavailable, it keeps its last content. As a context manager
-    it is closed at the end. It also ends when it is no longer referenced.
+    ``len(view)`` and ``key in view`` work. While etcd is unavailable, it keeps its last content. It has the
+    guarantee of :meth:`Kv.watch`, with its exception for a restore.
+
+    As a context manager it is closed at the end. It also ends when it is no longer referenced.
     """
 
     def wait_synced(self, min_keys: int = 0, *, timeout: Timeout = DEFAULT) -> None:

@@ -51,12 +51,8 @@ class WithLeases(ClientBase):
 
         Args:
             ttl: how long the lease and its keys remain after this process has died or lost its network, in seconds.
-                Values below 1 are raised to 1, and fractions are rounded up.
+                Values below 1 are raised to 1, and fractions are rounded up. 0 is refused.
             timeout: seconds, retries included; at most the client's ``request_timeout``, which is the default.
-
-        Raises:
-            InvalidArgumentError: for ``ttl``, also if it is 0. Nothing was sent.
-            DeadlineExceededError: etcd is unavailable.
 
         Keep a reference to the result. When a lease is no longer referenced, it is released, and its keys are
         deleted.

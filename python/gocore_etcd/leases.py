@@ -20,8 +20,7 @@ class Leases(LeasesBase):
     not end with this process or its client. For a lease that is renewed automatically, use :meth:`Client.lease`.
 
     Any thread may use it. ``timeout`` is in seconds and includes retries; by default it is the client's
-    ``request_timeout``. All methods raise DeadlineExceededError and UnavailableError if etcd is unavailable, and
-    ClosedError.
+    ``request_timeout``.
 
     >>> invitation = client.leases.grant(3600)
     >>> revision = client.kv.put("/invitations/42", "guest", lease=invitation)

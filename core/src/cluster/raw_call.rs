@@ -14,7 +14,7 @@ impl Client {
     /// messages are protobuf bytes, as etcd's `rpc.proto`, `v3lock.proto` and `v3election.proto` define them.
     ///
     /// `method` is the gRPC name, such as `/etcdserverpb.Maintenance/Alarm`. The call goes to any healthy member. It is
-    /// treated as a write: once it may have been applied, it is never sent again.
+    /// treated as a write: once it may have been applied, the client does not send it again.
     ///
     /// 1 request. The number of Raft proposals depends on the method.
     ///
@@ -22,9 +22,8 @@ impl Client {
     /// `LeaseKeepAlive`, `Snapshot`, `Observe`) and methods that etcd 3.7 does not have are refused.
     ///
     /// # Errors
-    /// InvalidArgument if `method` is not a unary method of etcd, or if etcd cannot decode `request`. The error of the
-    /// server. DeadlineExceeded or Unavailable if etcd cannot be reached within the request timeout; see
-    /// [`Error::maybe_applied`]. Closed if the client was closed.
+    /// [Those of any request](crate#errors), and the error of the server. InvalidArgument if `method` is not a unary
+    /// method of etcd, or if etcd cannot decode `request`.
     ///
     /// # Cancel safety
     /// The call may be applied or not.

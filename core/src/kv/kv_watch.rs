@@ -45,9 +45,8 @@ pub enum Change {
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum WatchUpdate {
-    /// All keys at this revision. It replaces everything that was received before. It comes first, and again whenever
-    /// the changes since the last update are lost: after a compaction, when the cluster was restored, or when the
-    /// consumer was too slow for the number of keys that changed.
+    /// All keys at this revision. It replaces everything that was received before. It comes first, and again in place
+    /// of changes that the [watch](Kv::watch) cannot report.
     Snapshot {
         /// The revision of the store.
         revision: i64,
@@ -63,7 +62,7 @@ pub enum WatchUpdate {
         /// The consumer was slow, so only the newest change of each key is included.
         coalesced: bool,
     },
-    /// Whether the watch is connected. While it is not, changes are delayed, but none is lost.
+    /// Whether the watch is connected. While it is not, changes are delayed.
     Connected(bool),
 }
 
@@ -92,11 +91,12 @@ impl WatchOptions {
     }
 
     /// Starts with the changes of this revision instead of a snapshot. If the store has not reached the revision yet,
-    /// the watch logs a warning and waits for it; a revision from before a restore is no longer valid. 0, the default, starts with a snapshot.
+    /// the watch logs a warning and waits for it. A revision from before a restore is no longer valid. 0, the default,
+    /// starts with a snapshot.
     ///
-    /// A snapshot still comes first if the changes since then are not available, because etcd has compacted them. So no
-    /// change is missed silently. The compacted revision itself is available; only etcd before 3.4.36 and 3.5.18 drops a
-    /// delete of that revision.
+    /// If etcd has compacted these changes, a snapshot still comes first, but a [lossless](WatchOptions::lossless)
+    /// watch ends with Compacted. The compacted revision itself is available; only etcd before 3.4.36 and 3.5.18 drops
+    /// a delete of that revision.
     pub fn start_revision(mut self, revision: i64) -> Self {
         self.start_revision = revision;
         self
@@ -129,18 +129,13 @@ impl WatchOptions {
     /// Nothing is coalesced, and only the first update can be a snapshot. That is read at once, in the background, so a
     /// write that follows the call closely may be part of it; [`Kv::watch_from_now`] avoids that.
     ///
-    /// When more than 4,096 changes or 32 MiB wait, the watch pauses, and it resumes from its revision when the consumer
-    /// has taken them. It holds at most that much and one message of etcd, which has up to 1,000 revisions. After
-    /// a pause with large values, a message has only about 2 MB or one revision. Other watches go on meanwhile.
+    /// While its buffer is full, the watch pauses. It holds at most that buffer and one message of etcd, which has up
+    /// to 1,000 revisions. After a pause with large values, a message has only about 2 MB or one revision. Other
+    /// watches go on meanwhile.
     ///
-    /// If etcd no longer has the next changes, after a compaction or a restore, the watch first returns those that it
-    /// has. Then it ends with Compacted, which has a [`compact_revision`](Error::compact_revision). So let etcd keep its
-    /// history for longer than the longest outage or break of the consumer.
-    ///
-    /// A watch whose keys do not change learns the store's revision within about 6 s. etcd confirms it only every 10 to
-    /// 20 minutes before 3.4.31 and 3.5.13, and through its gRPC proxy. Then add that time to the history, or such a
-    /// watch can end although it has missed nothing. The version that counts is that of the member that the client
-    /// asked when it connected.
+    /// If etcd no longer has the next changes, the watch first returns those that it has. Then it ends with Compacted,
+    /// which has a [`compact_revision`](Error::compact_revision). See "Every change, for a queue or a log" in
+    /// `docs/keys.md`.
     pub fn lossless(mut self, lossless: bool) -> Self {
         self.lossless = lossless;
         self
@@ -234,12 +229,10 @@ impl KvWatch {
 impl Kv {
     /// Watches a range. Only its key and end are used; its other settings have no effect.
     ///
-    /// After any failure, the watch continues from its revision, unless etcd has shown that the next changes are gone.
-    ///
-    /// If the cluster is restored from a backup, the watch detects it and returns a new snapshot. There is one
-    /// exception: if the restored cluster has the same cluster id and has reached the revision and raft term of the old
-    /// one before the watch connects to it, the watch may notice that late or never. To avoid this, stop watchers during
-    /// a restore, or give the restored cluster a new token (`--initial-cluster-token`).
+    /// The watch returns a snapshot, then each change once, in order, also across lost connections. For a slow consumer
+    /// or after a compaction, it can return only the newest change of each key, or a new snapshot. After a restore
+    /// without `--bump-revision --mark-compacted`, it can keep wrong data without a sign. See "No missed changes" in
+    /// `docs/errors.md`.
     ///
     /// The first watch of a client opens a stream, which later watches share. A snapshot is at most one request per
     /// 1,000 keys. Resuming at a member that lags, or after a refusal, is one request.
@@ -249,10 +242,6 @@ impl Kv {
     /// slightly smaller one, without the last keys that have 256 bytes 0xff in a row. Neither is possible if the user may
     /// read only a single key. The proxy can then skip changes while another client replays more than 1,000 of them, so
     /// a lossless watch ends at once, with Compacted.
-    ///
-    /// A consumer that keeps taking updates gets every change: when 32 MiB wait, the watch pauses until it has taken
-    /// them. If it takes none for a second, and more than 4,096 changes or 32 MiB wait, the watch keeps only the newest
-    /// change of each key. If that is still too much, it returns a new snapshot. See [`WatchOptions::lossless`].
     ///
     /// # Errors
     /// InvalidArgument for an empty key or an end that is not after the key. Closed if the client was closed.
@@ -305,8 +294,7 @@ impl Kv {
     }
 
     /// As [`Kv::watch_with`], but starts from now, without a snapshot. The watch has every write that begins after this
-    /// call has returned, and none that had ended before it began. If those changes become unavailable, a snapshot
-    /// replaces them, as in any watch that is not lossless.
+    /// call has returned, and none that had ended before it began.
     ///
     /// 1 request, which reads the current revision. No proposal.
     ///

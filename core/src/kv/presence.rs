@@ -15,7 +15,7 @@ const SINGLE_READ_THRESHOLD: Duration = Duration::from_millis(1);
 
 impl Kv {
     /// Writes a key unless it exists, as one atomic operation. Returns the revision of the write, or None if the key
-    /// existed and nothing was written. `lease`: the id of the key's lease, 0 for none. 1 request, 1 Raft proposal.
+    /// existed and nothing was written. `lease`: the id of the key's lease, 0 for none.
     ///
     /// # Errors
     /// As for [`Kv::put_under`]. PermissionDenied also if the user may write the key but not read it.
@@ -36,12 +36,14 @@ impl Kv {
 
     /// Returns a key as soon as it exists: at once, or when it is written. It keeps waiting while etcd is unavailable.
     ///
-    /// `timeout`: [`Duration::MAX`] means no timeout. Up to 1 ms, the call is a single read.
+    /// `timeout`: [`Duration::MAX`] means no timeout. Up to 1 ms, the call is a single read, which waits for etcd as
+    /// [`Kv::get`] does.
     ///
     /// 1 request and a watch; no Raft proposal.
     ///
     /// # Errors
-    /// InvalidArgument for an empty key. DeadlineExceeded. PermissionDenied, Unauthenticated; Closed.
+    /// [Those of any request](crate#errors). DeadlineExceeded if the key has not appeared in time, or etcd did not
+    /// answer.
     ///
     /// # Cancel safety
     /// Safe: it only reads.

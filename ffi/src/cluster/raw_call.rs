@@ -57,13 +57,14 @@ fn prepare_request(
 /// protobuf bytes, as etcd's rpc.proto, v3lock.proto and v3election.proto define them.
 ///
 /// `method` is the gRPC name, such as "/etcdserverpb.Maintenance/Alarm". The call goes to any healthy member. It is
-/// treated as a write: once it may have been applied (gocore_etcd_error_maybe_applied), it is never sent again.
+/// treated as a write: once it may have been applied (gocore_etcd_error_maybe_applied), the client does not send it
+/// again.
 ///
 /// `timeout_ms`: 0 is the client's request timeout. Cost: one request; the Raft proposals depend on the method.
 ///
-/// Ownership: the caller frees `*response` and `*err`. Threads: any; blocks. Errors: INVALID_ARGUMENT if `method` is
-/// not a unary method of etcd, or etcd cannot decode `request`; the error of the server; UNAVAILABLE, DEADLINE_EXCEEDED
-/// if etcd is unavailable; CLOSED. Since 0.3.
+/// Ownership: the caller frees `*response` and `*err`. Threads: any; blocks. Errors: those of any request;
+/// INVALID_ARGUMENT if `method` is not a unary method of etcd, or etcd cannot decode `request`; the error of the
+/// server. Since 0.3.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_client_raw_call(
     client: *mut gocore_etcd_client,

@@ -63,8 +63,8 @@ pub type gocore_etcd_kv_txn_callback = Option<
 
 /// As gocore_etcd_kv_get, without waiting: `callback` runs exactly once with the result, possibly before this returns.
 ///
-/// The other parameters are those of gocore_etcd_kv_get. At the timeout the callback receives DEADLINE_EXCEEDED, and if
-/// the client is closed meanwhile, CLOSED. The client's handle may be freed while the request is in flight.
+/// The other parameters are those of gocore_etcd_kv_get. The callback receives its errors, such as DEADLINE_EXCEEDED,
+/// or CLOSED if the client is closed meanwhile. The client's handle may be freed while the request is in flight.
 ///
 /// Ownership: the callback owns its entry and error; `user_data` is freed by `user_free` after the callback, or before
 /// this returns an error; the caller frees `*err`. Threads: any; never waits. Errors: INVALID_ARGUMENT; CLOSED if the

@@ -139,7 +139,7 @@ pub extern "C" fn gocore_etcd_kv_listing_entry(
     read_handle_or(listing, ptr::null(), |listing| entry_at(&listing.entries, index))
 }
 
-/// The number of keys in the range, regardless of the limit.
+/// The number of keys in the range, regardless of the limit. A later page counts only the keys from that page on.
 ///
 /// Ownership: borrows `listing`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.1.
 #[unsafe(no_mangle)]

@@ -43,12 +43,11 @@ fn next_page(
 /// Reads the page after `page`, which gocore_etcd_kv_list or this function has read. `*next` is the next page, or NULL
 /// if `page` was the last one. In both cases it returns GOCORE_ETCD_STATUS_OK.
 ///
-/// All pages show the store at the revision of the first one. `timeout_ms`: 0 is the client's request timeout. Cost:
-/// one request, no proposal.
+/// All pages show the store at the revision of the first one. `timeout_ms`: 0 is the client's request timeout.
 ///
-/// Ownership: borrows `page`; the caller frees `*next` and `*err`. Threads: any; blocks. Errors: as for
-/// gocore_etcd_kv_get; COMPACTED if the revision of the first page was compacted meanwhile; INVALID_ARGUMENT also if
-/// `page` is not sorted by key, because etcd can only continue after a key. Since 0.2.
+/// Ownership: borrows `page`; the caller frees `*next` and `*err`. Threads: any; blocks. Errors: those of any request;
+/// COMPACTED if the revision of the first page was compacted meanwhile; INVALID_ARGUMENT also if `page` is not sorted
+/// by key, because etcd can only continue after a key. Since 0.2.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_kv_next_page(
     client: *mut gocore_etcd_client,

@@ -44,7 +44,7 @@ fn wait_for(
 /// Writes a key unless it exists, as one atomic operation. `*revision` (which may be NULL) is the revision of the
 /// write, or 0 if the key existed and nothing was written. Both are GOCORE_ETCD_STATUS_OK.
 ///
-/// `options` may be NULL. `timeout_ms`: 0 is the client's request timeout. Cost: one request, one proposal.
+/// `options` may be NULL. `timeout_ms`: 0 is the client's request timeout.
 ///
 /// Ownership: the caller frees `*err`. Threads: any; blocks. Errors: as for gocore_etcd_kv_put; PERMISSION_DENIED also
 /// if the user may not read the key. Since 0.3.
@@ -103,10 +103,11 @@ pub extern "C" fn gocore_etcd_kv_put_if_absent_async(
 /// Returns a key as soon as it exists: at once, or when a client writes it. `*entry` is the entry. It keeps waiting
 /// while etcd is unavailable.
 ///
-/// `timeout_ms`: 0 and GOCORE_ETCD_WAIT_FOREVER mean no timeout. `cancel` may be NULL. Cost: one request and a watch.
+/// `timeout_ms`: 0 and GOCORE_ETCD_WAIT_FOREVER mean no timeout. 1 is a single read, which waits for etcd for up to the
+/// client's request timeout. `cancel` may be NULL. Cost: one request and a watch.
 ///
-/// Ownership: the caller frees `*entry` and `*err`. Threads: any; blocks. Errors: INVALID_ARGUMENT; DEADLINE_EXCEEDED;
-/// CANCELLED; PERMISSION_DENIED; CLOSED. Since 0.3.
+/// Ownership: the caller frees `*entry` and `*err`. Threads: any; blocks. Errors: those of any request;
+/// DEADLINE_EXCEEDED if the key has not appeared in time, or etcd did not answer; CANCELLED. Since 0.3.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_kv_wait_for(
     client: *mut gocore_etcd_client,

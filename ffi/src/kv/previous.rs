@@ -71,7 +71,7 @@ fn delete(
 /// Writes a key. `*prev_kv` is the key as it was before, or NULL if it did not exist. `*revision` (which may be NULL)
 /// is the revision of the write.
 ///
-/// `options` may be NULL. `timeout_ms`: 0 is the client's request timeout. Cost: one request, one proposal.
+/// `options` may be NULL. `timeout_ms`: 0 is the client's request timeout.
 ///
 /// Ownership: the caller frees `*prev_kv` and `*err`. Threads: any; blocks. Errors: as for gocore_etcd_kv_put;
 /// PERMISSION_DENIED also if the user may write the key but not read it: nothing is written then. Since 0.2.
@@ -135,8 +135,7 @@ pub extern "C" fn gocore_etcd_kv_put_with_prev_async(
 /// Deletes a key or a range. `*deleted` has the deleted keys with their last values; its revision is that of the
 /// deletion.
 ///
-/// `options` may be NULL, and is as for gocore_etcd_kv_delete. `timeout_ms`: 0 is the client's request timeout. Cost:
-/// one request, one proposal.
+/// `options` may be NULL, and is as for gocore_etcd_kv_delete. `timeout_ms`: 0 is the client's request timeout.
 ///
 /// Ownership: the caller frees `*deleted` and `*err`. Threads: any; blocks. Errors: as for gocore_etcd_kv_delete;
 /// PERMISSION_DENIED also if the user may write the keys but not read them: nothing is deleted then. Since 0.2.
@@ -191,8 +190,7 @@ pub extern "C" fn gocore_etcd_kv_delete_with_prev_async(
 /// Deletes a key or a range. `*deleted` has no entries. Its count is the number of deleted keys, and its revision is
 /// that of the deletion, or the current one if nothing was deleted.
 ///
-/// `options` may be NULL, and is as for gocore_etcd_kv_delete. `timeout_ms`: 0 is the client's request timeout. Cost:
-/// one request, one proposal.
+/// `options` may be NULL, and is as for gocore_etcd_kv_delete. `timeout_ms`: 0 is the client's request timeout.
 ///
 /// Ownership: the caller frees `*deleted` and `*err`. Threads: any; blocks. Errors: as for gocore_etcd_kv_delete.
 /// Since 0.4.

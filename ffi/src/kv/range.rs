@@ -13,7 +13,8 @@ use crate::common::args::{VersionedStruct, bytes, enum_value, flag, invalid_argu
 pub const GOCORE_ETCD_SCOPE_KEY: i32 = 0;
 /// Every key that begins with the given key. An empty key selects all keys.
 pub const GOCORE_ETCD_SCOPE_PREFIX: i32 = 1;
-/// The keys from the given key up to but not including `end`.
+/// The keys from the given key up to but not including `end`. An `end` of one NUL byte selects all keys from the given
+/// one on.
 pub const GOCORE_ETCD_SCOPE_BETWEEN: i32 = 2;
 
 /// Keys and values. This is the default.
@@ -74,8 +75,8 @@ pub struct gocore_etcd_range_options {
     pub prev_kv: i32,
     /// Must be zero.
     pub reserved: i32,
-    /// For GOCORE_ETCD_SCOPE_PREFIX, to continue after a key: how many bytes of `key` are the prefix. The range then
-    /// begins at `key`, and ends with the last key that begins with the prefix. 0 is all of `key`; -1 is no prefix, so
+    /// For GOCORE_ETCD_SCOPE_PREFIX: reads the rest of a prefix. With the key "/jobs/17" and a `prefix_len` of 6, the
+    /// range has the keys below "/jobs/" from "/jobs/17" on, that one included. 0 is all of `key`; -1 is no prefix, so
     /// that the range has all keys from `key` on.
     pub prefix_len: i64,
     /// 1: any member may answer from its own data, without consulting the others (a serializable read). This also works

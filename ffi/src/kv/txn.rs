@@ -33,7 +33,7 @@ pub const GOCORE_ETCD_TARGET_MOD_REVISION: i32 = 1;
 pub const GOCORE_ETCD_TARGET_VERSION: i32 = 2;
 /// Compares the id of the key's lease with `number`.
 pub const GOCORE_ETCD_TARGET_LEASE: i32 = 3;
-/// Compares the value with `value`.
+/// Compares the value with `value`. If the key does not exist, the condition is false with every operator.
 pub const GOCORE_ETCD_TARGET_VALUE: i32 = 4;
 /// The condition that a lock or leadership is still held, like the fields `guard` and `leadership` of a transaction.
 /// A transaction may have any number of these. `key` is the result of gocore_etcd_lock_guard_key or
@@ -78,7 +78,7 @@ pub struct gocore_etcd_compare {
     pub key_len: usize,
     /// If not empty, the condition applies to every key from `key` up to but not including `end`. If there is no key in
     /// that range, etcd treats it as one key that does not exist: its revisions, version and lease are 0, and a
-    /// comparison of the value fails.
+    /// comparison of the value is false.
     pub end: *const c_void,
     /// Its length in bytes.
     pub end_len: usize,
@@ -118,8 +118,8 @@ pub struct gocore_etcd_op {
     pub txn: *const gocore_etcd_txn,
 }
 
-/// A transaction. No key may be written twice in it. By default, etcd allows at most 128 operations in one list; nested
-/// transactions can hold more.
+/// A transaction. No key may be written twice in it. etcd limits the operations of one list; nested transactions can
+/// hold more. See "Limits" in docs/errors.md.
 #[derive(Clone, Copy)]
 #[repr(C)]
 pub struct gocore_etcd_txn {
@@ -154,9 +154,8 @@ unsafe impl VersionedStruct for gocore_etcd_txn {
 /// `timeout_ms`: 0 is the client's request timeout.
 ///
 /// Ownership: the caller frees `*result` and `*err`; `txn` is only read during the call. Threads: any; blocks. Errors:
-/// INVALID_ARGUMENT; LOST if a guard of `txn` does not hold, in the cases that the section "Guards" lists; UNAVAILABLE,
-/// DEADLINE_EXCEEDED if etcd is unavailable: gocore_etcd_error_maybe_applied says whether the transaction may have been
-/// applied; RESOURCE_EXHAUSTED; PERMISSION_DENIED; CLOSED. Since 0.1.
+/// those of any request; LOST in some cases of a lost guard (see the section "Guards"); NOT_FOUND if the lease of a put
+/// does not exist; COMPACTED if the revision of a read was compacted. Since 0.1.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_kv_txn(
     client: *mut gocore_etcd_client,

@@ -1,7 +1,8 @@
 //! Keys and values: a view
 //!
 //! A local copy of a range of keys. It is kept up to date in the background, and reading it needs no request. While
-//! etcd is unavailable, it keeps its last content.
+//! etcd is unavailable, it keeps its last content. It has the guarantee of gocore_etcd_kv_watch, with its exception for
+//! a restore.
 
 use std::ffi::c_void;
 use std::ptr;
@@ -212,7 +213,7 @@ pub extern "C" fn gocore_etcd_kv_view_on_change(
     )
 }
 
-/// Frees a view, which ends it. NULL is allowed.
+/// Frees a view. It ends when its subscriptions have ended too. NULL is allowed.
 ///
 /// Ownership: takes `view`. Threads: any; never waits. Errors: none; in a forked child it does nothing. Since 0.3.
 #[unsafe(no_mangle)]

@@ -4,7 +4,8 @@
 //! it is revoked; its keys are deleted then. It does not end with the process or the client that granted it. For a
 //! lease that is renewed automatically, use gocore_etcd_lease_grant.
 //!
-//! Each call is retried until its timeout, because repeating one of these requests has no effect.
+//! Each call is retried until its timeout, because sending one of these requests twice does no harm. An `id` that is
+//! not above 0 is refused with INVALID_ARGUMENT.
 
 use std::ffi::c_void;
 use std::ptr;
@@ -132,9 +133,8 @@ fn revoke(op: &'static str, client: &ClientShared, id: i64, timeout_ms: i64) -> 
 /// up. The server may grant a longer TTL, which then applies. There is no default. `timeout_ms`: 0 is the client's
 /// request timeout. Cost: one request, one proposal.
 ///
-/// Ownership: the caller frees `*err`. Threads: any; blocks. Errors: INVALID_ARGUMENT, also for a `ttl_ms` of 0;
-/// UNAVAILABLE, DEADLINE_EXCEEDED if etcd is unavailable: a lease that may have been granted is revoked in the
-/// background; CLOSED. Since 0.2.
+/// Ownership: the caller frees `*err`. Threads: any; blocks. Errors: those of any request; INVALID_ARGUMENT for a
+/// `ttl_ms` of 0. After an error, a lease that may have been granted is revoked in the background. Since 0.2.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_leases_grant(
     client: *mut gocore_etcd_client,
@@ -160,8 +160,8 @@ pub extern "C" fn gocore_etcd_leases_grant(
 ///
 /// `timeout_ms`: 0 is the client's request timeout. Cost: a stream with one message in each direction, no proposal.
 ///
-/// Ownership: the caller frees `*err`. Threads: any; blocks. Errors: INVALID_ARGUMENT if `id` is not above 0; NOT_FOUND
-/// if the lease does not exist (any more); UNAVAILABLE, DEADLINE_EXCEEDED if etcd is unavailable; CLOSED. Since 0.2.
+/// Ownership: the caller frees `*err`. Threads: any; blocks. Errors: those of any request; NOT_FOUND if the lease does
+/// not exist (any more). Since 0.2.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_leases_renew(
     client: *mut gocore_etcd_client,
@@ -185,9 +185,8 @@ pub extern "C" fn gocore_etcd_leases_renew(
 ///
 /// `options` may be NULL. `timeout_ms`: 0 is the client's request timeout. Cost: one request, no proposal.
 ///
-/// Ownership: the caller frees `*info` and `*err`. Threads: any; blocks. Errors: INVALID_ARGUMENT if `id` is not above
-/// 0; PERMISSION_DENIED if the user may not read one of the keys; UNAVAILABLE, DEADLINE_EXCEEDED if etcd is
-/// unavailable; CLOSED. Since 0.2.
+/// Ownership: the caller frees `*info` and `*err`. Threads: any; blocks. Errors: those of any request;
+/// PERMISSION_DENIED if the user may not read one of the keys. Since 0.2.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_leases_time_to_live(
     client: *mut gocore_etcd_client,
@@ -213,9 +212,7 @@ pub extern "C" fn gocore_etcd_leases_time_to_live(
 ///
 /// `timeout_ms`: 0 is the client's request timeout. Cost: one request, one proposal.
 ///
-/// Ownership: the caller frees `*err`. Threads: any; blocks. Errors: INVALID_ARGUMENT if `id` is not above 0;
-/// UNAVAILABLE, DEADLINE_EXCEEDED if etcd is unavailable: gocore_etcd_error_maybe_applied says whether the lease may
-/// have been revoked; CLOSED. Since 0.2.
+/// Ownership: the caller frees `*err`. Threads: any; blocks. Errors: those of any request. Since 0.2.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_leases_revoke(
     client: *mut gocore_etcd_client,

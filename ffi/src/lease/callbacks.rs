@@ -31,13 +31,11 @@ pub type gocore_etcd_lease_callback = Option<
 /// As gocore_etcd_lease_grant, without waiting: `callback` runs exactly once with the result, possibly before this
 /// returns.
 ///
-/// The other parameters are those of gocore_etcd_lease_grant. At the timeout the callback receives DEADLINE_EXCEEDED,
-/// and if the client is closed meanwhile, CLOSED. The client's handle may be freed while the request is in flight.
+/// The other parameters are those of gocore_etcd_lease_grant. Timeout and closing are as for gocore_etcd_kv_get_async.
 ///
 /// Ownership: the callback owns its lease and error; `user_data` is freed by `user_free` after the callback, or before
-/// this returns an error; the caller frees `*err`. Threads: any; never waits. Errors: INVALID_ARGUMENT; CLOSED if the
-/// client is already closed; RESOURCE_EXHAUSTED if the system provides no thread. After an error the callback never
-/// runs. Since 0.2.
+/// this returns an error; the caller frees `*err`. Threads: any; never waits. Errors: those of
+/// gocore_etcd_kv_get_async. Since 0.2.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_lease_grant_async(
     client: *mut gocore_etcd_client,

@@ -25,10 +25,8 @@ fn grant(op: &'static str, client: &ClientShared, id: i64, ttl_ms: i64, timeout_
 
 /// Grants a lease with the given `id`. The cost and the other parameters are those of gocore_etcd_leases_grant.
 ///
-/// Ownership: the caller frees `*err`. Threads: any; blocks. Errors: ALREADY_EXISTS if the id was taken before this
-/// call: that lease is unchanged; INVALID_ARGUMENT if `id` or `ttl_ms` is not above 0; UNAVAILABLE, DEADLINE_EXCEEDED
-/// if etcd is unavailable: gocore_etcd_error_maybe_applied says whether the lease may have been granted; CLOSED.
-/// Since 0.4.
+/// Ownership: the caller frees `*err`. Threads: any; blocks. Errors: those of any request; ALREADY_EXISTS if the id was
+/// taken before this call: that lease is unchanged; INVALID_ARGUMENT if `id` or `ttl_ms` is not above 0. Since 0.4.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_leases_grant_with_id(
     client: *mut gocore_etcd_client,

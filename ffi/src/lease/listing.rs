@@ -43,9 +43,8 @@ fn list(op: &'static str, client: &ClientShared, timeout_ms: i64) -> Result<Requ
 ///
 /// `timeout_ms`: 0 is the client's request timeout. Cost: one request, no proposal.
 ///
-/// Ownership: the caller frees `*listing` and `*err`. Threads: any; blocks. Errors: INVALID_ARGUMENT;
-/// PERMISSION_DENIED if the user may not
-/// read the keys of the leases; UNAVAILABLE, DEADLINE_EXCEEDED if etcd is unavailable; CLOSED. Since 0.3.
+/// Ownership: the caller frees `*listing` and `*err`. Threads: any; blocks. Errors: those of any request;
+/// PERMISSION_DENIED if the user may not read the keys of the leases. Since 0.3.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_leases_list(
     client: *mut gocore_etcd_client,

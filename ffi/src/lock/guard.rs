@@ -1,16 +1,10 @@
 //! Guards
 //!
-//! A guard is the condition that a lock or leadership is still held. After a loss, the `then_ops` of a transaction with
-//! a guard never run. What happens instead depends on the rest of the transaction:
+//! A guard is the condition that a lock or leadership is still held. The `then_ops` of a transaction with a guard run
+//! only while it is, unless a restore of etcd has brought back a former owner.
 //!
-//! - With other conditions and `else_ops` that write, nothing runs, and the call fails with LOST. Each guard of such a
-//!   transaction lowers the limit of 128 operations by one.
-//! - With other conditions and no write in `else_ops`, these run, as if another condition did not hold.
-//! - Without other conditions, `else_ops` are your answer to a loss, and run. If there are none, the call fails with
-//!   LOST.
-//!
-//! The guards of a nested transaction protect only that one, and never cause LOST. If nothing of it runs, it has not
-//! succeeded and has no results.
+//! If guards are the only conditions, a loss causes LOST, unless there are `else_ops`: those run, writes included. The
+//! guards of a nested transaction protect only that one. See "Transactions" in docs/keys.md.
 
 use std::ffi::{CString, c_char};
 use std::ptr;

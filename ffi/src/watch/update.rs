@@ -16,7 +16,7 @@ use crate::kv::entry::gocore_etcd_kv_entry;
 pub const GOCORE_ETCD_UPDATE_SNAPSHOT: i32 = 1;
 /// The changes of one revision, in no particular order.
 pub const GOCORE_ETCD_UPDATE_CHANGES: i32 = 2;
-/// The watch was connected or disconnected. While it is disconnected, changes are delayed, but none is lost.
+/// The watch was connected or disconnected. While it is disconnected, changes are delayed.
 pub const GOCORE_ETCD_UPDATE_CONNECTED: i32 = 3;
 /// etcd denies access to the range (PERMISSION_DENIED, UNAUTHENTICATED and similar errors). The watch tries again, and
 /// then continues where it was. Or, with the status COMPACTED, a lossless watch has ended.

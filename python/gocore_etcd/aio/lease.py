@@ -34,7 +34,7 @@ class WithLeases(ClientBase):
     def lease(self, ttl: Seconds, *, timeout: Timeout = DEFAULT) -> Pending[Lease]:
         """Grant a lease and keep it alive, as :meth:`gocore_etcd.Client.lease`. Await it, or use ``async with``.
 
-        If the task is cancelled while it waits, nothing is left behind in etcd.
+        If the task is cancelled while it waits, a lease that may have been granted is revoked in the background.
         """
 
         async def grant() -> Lease:

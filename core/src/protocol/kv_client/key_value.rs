@@ -28,7 +28,8 @@ pub struct KeyValue {
 pub struct Listing {
     /// The requested keys.
     pub kvs: Vec<KeyValue>,
-    /// The number of keys in the range, regardless of the limit and of bounds such as [`created_since`].
+    /// The number of keys in the range, regardless of the limit and of bounds such as [`created_since`]. A
+    /// later page counts only the keys from that page on.
     ///
     /// [`created_since`]: crate::Range::created_since
     pub count: u64,

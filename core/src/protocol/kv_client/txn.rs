@@ -63,14 +63,13 @@ impl Compare {
         Self::new(key, cmp, CompareValue::Lease(lease))
     }
 
-    /// Compares the value.
+    /// Compares the value. If the key does not exist, the condition is false with every operator.
     pub fn value(key: impl Into<Vec<u8>>, cmp: Cmp, value: impl Into<Vec<u8>>) -> Self {
         Self::new(key, cmp, CompareValue::Value(value.into()))
     }
 
     /// Applies the condition to every key from the given one up to but not including `end`. If there is no key in that
-    /// range, etcd treats it as one key that does not exist: its revisions, version and lease are 0, and a comparison
-    /// of the value fails.
+    /// range, etcd treats it as one key that does not exist.
     pub fn until(mut self, end: impl Into<Vec<u8>>) -> Self {
         self.end = end.into();
         self
@@ -138,14 +137,13 @@ impl Op {
         Self::Put { key: key.into(), value: value.into(), lease }
     }
 
-    /// Write a key and return it as it was before. `lease`: the id of the key's lease, 0 for none. The user
-    /// needs the permission to read the key too.
+    /// Write a key and return it as it was before. `lease`: the id of the key's lease, 0 for none. See
+    /// [`Op::PutWithPrev`].
     pub fn put_with_prev(key: impl Into<Vec<u8>>, value: impl Into<Vec<u8>>, lease: i64) -> Self {
         Self::PutWithPrev { key: key.into(), value: value.into(), lease }
     }
 
-    /// Delete a key or a range, and return the deleted keys with their last values. The user needs the permission to
-    /// read them too.
+    /// Delete a key or a range, and return the deleted keys with their last values. See [`Op::DeleteWithPrev`].
     pub fn delete_with_prev(range: impl Into<Range>) -> Self {
         Self::DeleteWithPrev(range.into())
     }
@@ -195,10 +193,9 @@ impl Op {
 /// A transaction: if all conditions hold, it runs one list of operations, otherwise another one. It is atomic and has a
 /// single revision.
 ///
-/// The server enforces limits, which can be configured. By default, one list may have at most 128 operations. Nested
-/// transactions may have more, but at most 128 in total along each path. No key may be written twice, nested
-/// transactions included. Otherwise, committing fails with InvalidArgument. The whole request may have at most 1.5 MiB,
-/// otherwise committing fails with ResourceExhausted. A refused transaction changes nothing.
+/// No key may be written twice, nested transactions included. etcd limits the size, and the operations of each list.
+/// Nested transactions may have more in total, because etcd counts along each path. A refused transaction changes
+/// nothing. See "Limits" in `docs/errors.md`.
 ///
 /// ```
 /// use gocore_etcd_core::{Compare, Op, Txn};
@@ -303,7 +300,7 @@ impl Txn {
 pub struct TxnResult {
     /// Whether all conditions held.
     pub succeeded: bool,
-    /// The revision of the transaction.
+    /// The revision of the transaction. 0 for a nested one.
     pub revision: i64,
     /// One result for each operation that was run, in order.
     pub results: Vec<OpResult>,

@@ -49,8 +49,8 @@ class KvViewBase:
     def age(self) -> float:
         """Return for how many seconds changes may have been missing from the view; 0 while they arrive at once.
 
-        If etcd stops answering without closing the connection, the age stays 0 until the client notices that: within
-        6 s, or 25 s behind etcd's gRPC proxy.
+        If etcd stops answering without closing the connection, the age stays 0 until the client notices that. See
+        "Failure detection times" in ``docs/monitoring.md``.
         """
         return self._native.age()
 

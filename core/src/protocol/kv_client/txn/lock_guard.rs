@@ -11,21 +11,12 @@ use crate::base::error::{Error, ErrorKind};
 pub struct Guard(pub(crate) Compare);
 
 impl Txn {
-    /// Adds the condition that the owner of `guard` still holds its lock or leadership. After a loss, the
-    /// [`then`](Txn::then) operations never run. What happens instead depends on the rest of the transaction:
+    /// Adds the condition that the owner of `guard` still holds its lock or leadership. The [`then`](Txn::then)
+    /// operations run only while it does, unless a restore of etcd has brought back a former owner.
     ///
-    /// | other conditions | [`otherwise`](Txn::otherwise) | after a loss |
-    /// |---|---|---|
-    /// | none | is empty | nothing runs, and committing fails with [`Lost`](crate::ErrorKind::Lost) |
-    /// | none | reads or writes | `otherwise` runs: it is your answer to a loss |
-    /// | some | writes | nothing runs, and committing fails with `Lost` |
-    /// | some | is empty, or only reads | `otherwise` runs, as if another condition did not hold |
-    ///
-    /// In the third case, the transaction is sent nested in one that has only the guards. So each guard lowers
-    /// [the limit](Txn) of 128 operations by one.
-    ///
-    /// The guards of a [nested](Op::Txn) transaction protect only that one, and never cause `Lost`. If nothing of it
-    /// runs, it has not succeeded and has no results.
+    /// If guards are the only conditions, a loss causes [`Lost`](crate::ErrorKind::Lost), unless there are
+    /// [`otherwise`](Txn::otherwise) operations: those run, writes included. The guards of a [nested](Op::Txn)
+    /// transaction protect only that one. See "Transactions" in `docs/keys.md`.
     pub fn guarded_by(mut self, guard: impl Into<Guard>) -> Self {
         self.guards.push(guard.into().0);
         self
