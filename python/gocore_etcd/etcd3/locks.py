@@ -42,6 +42,8 @@ class Lock:
 
     ``with lock`` waits until it has the lock, and renews it until the end of the block. After :meth:`acquire`, the lock
     ends ``ttl`` seconds after the last :meth:`refresh`. It is not reentrant, and waiters get it in no particular order.
+
+    An outage can end the lock while the block goes on. See "Locks" in ``docs/python-etcd3.md``.
     """
 
     lock_prefix = "/locks/"

@@ -1,4 +1,8 @@
 //! The rows of the table "Waiting for the programs" in docs/command-line.md, in their order.
+//!
+//! Two rows are decided when the change is undone, so `cli/tests/command_line/config/wait.rs` tests them:
+//! - anybody has saved since: `nothing_is_rolled_back_if_somebody_else_has_saved_since`
+//! - it was stored already: the end of `each_write_waits_and_a_refused_one_is_undone`
 
 use std::collections::BTreeMap;
 
