@@ -180,7 +180,7 @@ impl Assessment {
 
     fn step_while_deciding(&mut self, failed_at: Option<Instant>, now: Instant) -> Step {
         let (Goal { timeout, bake, min_instances, is_guarded }, rollout) = (self.goal, &self.rollout);
-        // If all end before they have applied it, it bakes in their replacements.
+        // If all instances exit before they apply the change, wait for their replacements, and watch those.
         let needed = if bake.is_some() && self.running_at_save > 0 { self.goal.enough() } else { min_instances };
         let is_contested = is_guarded && is_contested(rollout);
         let failed_at = (rollout.has_failed() || is_contested).then(|| failed_at.unwrap_or(now));
