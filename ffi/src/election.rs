@@ -3,8 +3,9 @@
 //! Leader election: one leader at a time among the candidates for a key, in order of arrival. Any client can read or
 //! observe who leads.
 //!
-//! A leadership has the guarantees that the section Lock gives for a lock, with the same exceptions, and the same risk
-//! of a deadlock with nested names. Programs that use the Go package go-core/etcd take part in the same elections.
+//! A leadership has the guarantees that the section Lock gives for a lock, with the same exceptions, such as a restore
+//! from a backup. See "One owner at a time" in docs/errors.md. Programs that use the Go package go-core/etcd take part
+//! in the same elections, with the same risk of a deadlock with nested names.
 //!
 //! A candidate campaigns with an identity, which is any string by which others find it. There are three ways to lead:
 //! gocore_etcd_election_campaign waits until it leads, gocore_etcd_election_candidacy campaigns in the background, and

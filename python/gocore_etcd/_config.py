@@ -30,13 +30,8 @@ class TlsConfig:
     followed by its intermediate certificates, and its private key. ``server_name``: the name that the server's
     certificate must be valid for; by default the host of the endpoint. The PEM data is never printed.
 
-    The server's certificate is always verified; no option turns that off. For ``etcd --auto-tls``, trust the
-    certificate that etcd has generated: ``fixtures/client/cert.pem`` in its data directory.
-
-    Files are read again for each new connection, so a renewed certificate is used without a restart. If a file cannot
-    be read then, the previous certificates stay in use and a warning is logged. A certificate for another user needs a
-    restart, because open connections keep the old user. The system's CA certificates are read again after a server's
-    certificate was refused, at most every 5 s.
+    The server's certificate is always verified. Files are read again for each new connection, so a renewed certificate
+    needs no restart. See "TLS" in ``docs/connecting.md``.
     """
 
     # A PEM document may contain the private key, so ``repr`` shows none.

@@ -57,7 +57,7 @@ impl Client {
 
 #[pymethods]
 impl Client {
-    /// The prefix of all keys that this client uses for its locks, elections, services and configurations.
+    /// Where this client stores its locks, elections, services and configurations.
     #[getter]
     fn prefix(&self) -> &str {
         self.0.get_ignoring_fork().client.prefix()

@@ -218,7 +218,7 @@ value! {
 }
 
 value! {
-    /// Whether the watch is connected. While it is not, changes are delayed, but none is lost.
+    /// Whether the watch is connected. While it is not, changes are delayed.
     Connected {
         /// False while etcd is unreachable.
         connected: bool = "bool",

@@ -86,8 +86,9 @@ fn each_function_says_with_which_status_it_fails_and_since_when_it_is_there() {
         for status in words(errors).filter(|word| looks_like_a_status(word)) {
             assert!(header.has_status(status), "{}: there is no {status}", function.name);
         }
-        // A reference to the errors of another function is enough.
-        let names_errors = errors.contains("INVALID_ARGUMENT") || words(errors).any(|word| header.has_function(word));
+        // A reference to the errors of any request, or of another function, is enough.
+        let refers = errors.contains("those of any request") || words(errors).any(|word| header.has_function(word));
+        let names_errors = refers || errors.contains("INVALID_ARGUMENT");
         assert!(names_errors || !can_fail, "{}: {errors}", function.name);
         let since = function.doc.rsplit_once(" Since ").map(|(_, version)| version.trim_end_matches('.'));
         let numbers = since.map(|version| version.split('.').filter(|part| part.parse::<u32>().is_ok()).count());

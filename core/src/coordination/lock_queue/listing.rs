@@ -51,7 +51,7 @@ pub struct Contender {
     pub program: String,
     /// The id of its process. 0 if it is unknown.
     pub pid: u32,
-    /// When its session started, by the clock of its host.
+    /// When its lease was granted, by the clock of its host.
     pub since: Option<SystemTime>,
 }
 

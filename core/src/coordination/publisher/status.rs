@@ -20,7 +20,7 @@ pub enum RegistrationState {
     Suspect = 2,
     /// The instance is not in etcd, or may not be. It is registered again as soon as etcd answers.
     Recovering = 3,
-    /// Another process has registered the same id later. It owns the id now, and this registration stops trying.
+    /// Another process has the id, and this registration has stopped for good.
     Conflict = 4,
     /// The instance was deregistered, or its client was closed. No other state follows.
     Deregistered = 5,
