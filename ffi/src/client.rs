@@ -151,9 +151,7 @@ pub extern "C" fn gocore_etcd_client_is_connected(client: *const gocore_etcd_cli
 /// `instances`, `leases` and `watches` with `key`, `state` and `since`, and for watches `age_seconds`. Times are
 /// seconds since 1970. Sends no request.
 ///
-/// An endpoint that is not in use keeps its last known state. A watch's age counts from its last message. A resumed
-/// watch is `current` while etcd sends the missed changes, which starts within 100 ms. If the process has not run for
-/// 6 s, its watches are `behind` until etcd answers, and their age counts from when it last ran.
+/// An endpoint that is not in use keeps its last known state. See "Failure detection times" in docs/monitoring.md.
 ///
 /// Ownership: the caller frees `*json` with gocore_etcd_string_free, and `*err`. Threads: any; never waits. Errors:
 /// INVALID_ARGUMENT. Since 0.2.
@@ -173,13 +171,7 @@ pub extern "C" fn gocore_etcd_client_status_json(
 }
 
 /// The metrics of the client since it was created, in the text format of Prometheus (text/plain; version=0.0.4). Sends
-/// no request.
-///
-/// Counters start at 0. The series of an operation appear with its first request, and those of an endpoint disappear
-/// when it leaves the cluster.
-///
-/// `gocore_etcd_missing` counts a configuration while its manager refuses the document, cannot parse it or may not read
-/// it, or a change handler has failed. Each client that the manager's sources use counts it.
+/// no request. See "Metrics" in docs/monitoring.md.
 ///
 /// Ownership: the caller frees `*text` with gocore_etcd_string_free, and `*err`. Threads: any; never waits. Errors:
 /// INVALID_ARGUMENT. Since 0.2.

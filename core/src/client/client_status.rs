@@ -42,12 +42,7 @@ impl Client {
     /// Sends no request. Requests through [`Client::raw`] are not counted.
     /// [`ClientConfig::metric_label`](crate::ClientConfig::metric_label) adds constant labels.
     ///
-    /// Counters start at 0. The series of an operation appear with its first request, and those of an endpoint
-    /// disappear when it leaves the cluster.
-    ///
-    /// `gocore_etcd_missing` counts a configuration while its manager refuses the document, cannot parse it or may not
-    /// read it, or a change handler has failed. Each client that the manager's sources use counts it.
-    ///
+    /// See "Metrics" in `docs/monitoring.md`.
     /// `docs/troubleshooting.md` in the repository lists the few failed requests that a healthy client causes in etcd's
     /// own metrics and log.
     pub fn metrics(&self) -> String {

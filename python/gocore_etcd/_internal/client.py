@@ -96,9 +96,8 @@ class ClientBase:
 
         Sends no request. The result is a dict that can be returned as JSON, for instance by a health endpoint.
 
-        An endpoint that is not in use keeps its last known state. A watch's age counts from its last message. A resumed
-        watch is ``current`` while etcd sends the missed changes, which starts within 100 ms. If the process has not run
-        for 6 s, its watches are ``behind`` until etcd answers, and their age counts from when it last ran.
+        An endpoint that is not in use keeps its last known state. See "Failure detection times" in
+        ``docs/monitoring.md``.
         """
         return self._native_client("client.status").status()
 
@@ -106,13 +105,7 @@ class ClientBase:
         """Return the metrics of the client in the text format of Prometheus. Sends no request.
 
         The content type is ``text/plain; version=0.0.4``. For ``prometheus_client``, there is
-        :class:`gocore_etcd.prometheus.Collector`.
-
-        Counters start at 0. The series of an operation appear with its first request, and those of an endpoint
-        disappear when it leaves the cluster.
-
-        ``gocore_etcd_missing`` counts a configuration while its manager refuses the document, cannot parse it or may
-        not read it, or a change handler has failed. Each client that the manager's sources use counts it.
+        :class:`gocore_etcd.prometheus.Collector`. See "Metrics" in ``docs/monitoring.md``.
         """
         return self._native_client("client.metrics").metrics()
 

@@ -31,10 +31,7 @@ pub struct ClientStatus {
     pub leases: Vec<HoldingStatus>,
     /// What the program watches: keys, services, elections and configurations. `current`, or `behind` while the watch
     /// is disconnected or has not delivered its first state.
-    ///
-    /// A watch's age counts from its last message. A resumed watch is `current` while etcd sends the missed changes,
-    /// which starts within 100 ms. If the process or the client's runtime has not run for 6 s, its watches are `behind`
-    /// until etcd answers, and their age counts from when it last ran.
+    /// See "Failure detection times" in `docs/monitoring.md`.
     pub watches: Vec<HoldingStatus>,
 }
 
