@@ -50,6 +50,13 @@ def test_what_is_below_a_key_does_not_include_its_neighbours(client, run_with_ai
     run_with_aio_client(scenario)
 
 
+def test_the_prefix_is_not_added_to_the_keys_of_kv(endpoint, client, prefix):
+    with Client(endpoint, prefix=f"{prefix}/elsewhere") as elsewhere:
+        elsewhere.kv.put(f"{prefix}/a", "v")
+        assert elsewhere.kv.get(f"{prefix}/a").value == b"v"
+    assert [kv.key.decode() for kv in client.kv.list(client.below()).kvs] == [f"{prefix}/a"]
+
+
 def test_the_default_prefix_is_that_of_the_go_package(endpoint):
     with Client(endpoint) as client:
         assert client.prefix == "/go-core"

@@ -39,6 +39,25 @@ def test_a_wrong_save_is_undone_and_a_manager_follows(api, client, until):
     assert source.history() == []
 
 
+def test_a_password_leaves_the_history_only_if_it_is_changed_before_the_history_is_forgotten(client):
+    source = client.config_source("app", history=True)
+
+    def passwords():
+        return {each.version: source.load_version(each.version)["password"] for each in source.history()}
+
+    client.config_source("app").save({"password": "old"})  # without a history
+    source.save({"password": "new"})
+    assert passwords() == {1: "old", 2: "new"}
+
+    source.forget_history()
+    source.save({"password": "newer"})
+    assert passwords() == {1: "new", 2: "newer"}, "the password that was stored is recorded again"
+
+    source.forget_history()
+    source.save({"password": "newer", "port": 80})
+    assert passwords() == {1: "newer", 2: "newer"}
+
+
 def test_arguments_that_would_have_no_effect_are_refused(client, tmp_path):
     with pytest.raises(InvalidArgumentError, match="message"):
         client.config_source("app").save({}, message="lost")

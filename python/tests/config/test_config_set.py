@@ -1,6 +1,6 @@
 """``set`` and ``unset``: changes of one value."""
 
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from datetime import timedelta
 
 import pytest
@@ -64,3 +64,24 @@ def test_a_refused_value_is_repaired_with_a_message(client):
         settings.read()
     assert settings.set("port", 9090, message="repair").port == 9090
     assert [(each.action, each.message) for each in source.history()][-1] == ("set port", "repair")
+
+
+@pytest.mark.parametrize(("call", "hosts"), [("write", ["a", "b"]), ("set", ["theirs"]), ("update", ["theirs"])])
+def test_during_a_watch_only_writing_an_old_copy_undoes_the_change_of_another_client(
+    client, other_client, until, call, hosts
+):
+    theirs = other_client.config_source("shop")
+    theirs.save({"port": 80, "hosts": ["a", "b"]})
+    settings = config.Manager("shop", Shop, source=client.config_source("shop"), save_defaults=False)
+    settings.start_watch()
+    old_copy = settings.get()
+    theirs.save({"port": 80, "hosts": ["theirs"]})
+    until(lambda: settings.get().hosts == ["theirs"])
+    if call == "write":
+        settings.write(replace(old_copy, port=81))
+    elif call == "set":
+        settings.set("port", 81)
+    else:
+        settings.update(lambda newest: replace(newest, port=81))
+    settings.stop_watch()
+    assert theirs.load().nested() == {"port": 81, "hosts": hosts}

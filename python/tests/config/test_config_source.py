@@ -99,3 +99,12 @@ def test_a_program_without_a_client_ends_while_it_watches_a_file(script, tmp_pat
         "error",
     )
     assert (code, out, err) == (0, "None None\n", "")
+
+
+def test_a_file_that_cannot_be_edited_in_place_is_written_anew_with_a_warning(config_dir, caplog, until):
+    config_dir.write("# The port of the shop\nport: [80\n")
+    FileSource(config_dir.path, "app").save({"port": 81})
+    assert config_dir.file.read_text() == "port: 81\n"
+    (record,) = until(lambda: [each for each in caplog.records if str(config_dir.file) in each.getMessage()])
+    assert record.levelname == "WARNING"
+    assert "rewritten without its comments" in record.getMessage()

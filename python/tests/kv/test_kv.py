@@ -259,6 +259,14 @@ def test_pages_have_every_key_once_in_both_orders(client, jobs):
         assert list(chain(*pages(dataclasses.replace(jobs, **options)))) == KEYS[::-1]
 
 
+def test_the_count_of_a_later_page_counts_from_that_page_on(client, jobs):
+    for descending in (False, True):
+        selected = dataclasses.replace(jobs, limit=2, descending=descending)
+        first = client.kv.list(selected)
+        second = client.kv.list(selected.next_page(first))
+        assert (first.count, second.count) == (len(KEYS), len(KEYS) - 2)
+
+
 def test_next_page_refuses_an_unsupported_order_or_a_page_of_another_range(client, jobs):
     first = client.kv.list(dataclasses.replace(jobs, limit=1))
     for selected, argument in [

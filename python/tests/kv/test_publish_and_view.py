@@ -1,6 +1,7 @@
 """Keys in a layout of the user's own: publishing, viewing, creating and awaiting them."""
 
 import queue
+import time
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
@@ -43,6 +44,25 @@ def test_a_published_key_comes_back_until_it_is_unpublished(client, other_client
     with pytest.raises(ConflictError), older:
         pytest.fail("the other client has taken over the key")
     assert other_client.kv.get(key).value == b"newer", "the client keeps a publication alive"
+
+
+def test_an_exclusive_publication_in_the_background_ends_in_conflict(client, other_client, until):
+    key = client.key("status")
+    other_client.kv.publish(key, "first", ttl=60)
+    second = client.kv.publish(key, "second", exclusive=True, background=True)
+    until(lambda: second.state is not RegistrationState.RECOVERING)
+    assert (second.state, client.kv.get(key).value) == (RegistrationState.CONFLICT, b"first")
+
+
+def test_after_a_conflict_a_published_key_stays_away_although_the_other_has_left(client, other_client, until):
+    key = client.key("status")
+    older = client.kv.publish(key, "older")
+    with other_client.kv.publish(key, "newer"):
+        until(lambda: older.state is RegistrationState.CONFLICT)
+    with pytest.raises(ConflictError):
+        older.update("again")
+    time.sleep(0.5)  # nothing happens
+    assert (older.state, client.kv.get(key)) == (RegistrationState.CONFLICT, None)
 
 
 @each_api

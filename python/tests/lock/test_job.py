@@ -59,6 +59,14 @@ def test_invalid_arguments_are_refused_by_name(client):
             client.once("report", **arguments)
 
 
+def test_a_due_time_may_be_at_most_24_hours_ahead(client):
+    limit = datetime.now(UTC) + timedelta(hours=24)
+    with pytest.raises(InvalidArgumentError, match=r"due: .*24 hours"):
+        client.once("report", due=limit + timedelta(minutes=10))
+    assert client.jobs() == []
+    client.once("report", due=limit - timedelta(minutes=10)).finish()
+
+
 @each_api
 def test_a_short_timeout_returns_nothing_if_the_lock_is_held(client, other_client):
     with other_client.lock("report"):

@@ -124,6 +124,31 @@ def test_a_paused_instance_is_gone_until_it_is_resumed(client, other_client, sto
         registration.resume()
 
 
+def test_a_paused_instance_resumes_if_the_process_that_took_its_id_has_left(client, other_client):
+    registration = client.register(INSTANCE, ttl=60)
+    registration.pause()
+    other_client.register(dataclasses.replace(INSTANCE, address="other")).deregister()
+    registration.resume()
+    assert (registration.state, other_client.discover("billing")) == (RegistrationState.REGISTERED, [INSTANCE])
+
+
+def test_an_exclusive_registration_in_the_background_ends_in_conflict(client, other_client, stored, until):
+    first = other_client.register(INSTANCE, ttl=60)
+    second = client.register(INSTANCE, exclusive=True, background=True)
+    until(lambda: second.state is not RegistrationState.RECOVERING)
+    assert (second.state, stored(first).lease) == (RegistrationState.CONFLICT, first.lease_id)
+
+
+def test_after_a_conflict_an_instance_stays_away_although_the_other_has_left(client, other_client, stored, until):
+    older = client.register(INSTANCE)
+    with other_client.register(INSTANCE):
+        until(lambda: older.state is RegistrationState.CONFLICT)
+    with pytest.raises(ConflictError):
+        older.resume()
+    time.sleep(0.5)  # nothing happens
+    assert (older.state, stored(older)) == (RegistrationState.CONFLICT, None)
+
+
 def test_wrong_arguments_are_refused_by_name_and_change_nothing(client):
     with client.register(INSTANCE) as registration:
         for error, argument, wrong in (

@@ -222,6 +222,25 @@ static void test_close(char **argv, gocore_etcd_client *other)
     wait_for_key_count(other, CONTENDER_PREFIX("c/kept"), 0);
 }
 
+static void test_the_lock_of_a_run_is_held_until_both_handles_are_freed(gocore_etcd_client *client)
+{
+    gocore_etcd_once_options options = GOCORE_ETCD_ONCE_OPTIONS_INIT;
+    gocore_etcd_run *run;
+    gocore_etcd_lock *lock;
+
+    options.due_ms = 1234567;
+    options.ttl_ms = 600000; /* longer than the wait below, so that only a release ends it */
+    EXPECT(OK, gocore_etcd_job_once(client, "c/run", &options, 0, &run, &err));
+    lock = gocore_etcd_run_lock(run);
+    gocore_etcd_run_free(run);
+    /* Nothing happens, also not in the background. */
+    EXPECT_WITHOUT_ERROR(DEADLINE_EXCEEDED, gocore_etcd_lock_wait_lost(lock, 200, NULL, &err));
+    EXPECT(OK, gocore_etcd_lock_put(lock, "/l/guarded", 10, "1", 1, NULL, 0, NULL, &err));
+    CHECK(count_keys(client, CONTENDER_PREFIX("c/run")) == 1);
+    gocore_etcd_lock_free(lock);
+    wait_for_key_count(client, CONTENDER_PREFIX("c/run"), 0);
+}
+
 int main(int argc, char **argv)
 {
     gocore_etcd_client *client;
@@ -232,6 +251,7 @@ int main(int argc, char **argv)
     test_key_deleted(client);
     client_freed_during_a_call(argv, client);
     lock_freed_during_a_call(client);
+    test_the_lock_of_a_run_is_held_until_both_handles_are_freed(client);
     test_close(argv, client);
     close_and_free(client);
     return 0;
