@@ -19,7 +19,7 @@ use crate::config::manager::gocore_etcd_config_manager;
 /// Changes the value at `path` in the base, after validating the result, and applies it.
 ///
 /// `json` is one JSON value, such as 8080, "db" with its quotes, or [1, 2]. It replaces what the base has there, also a
-/// whole map or list. What is stored need not be valid, so a call with a refused value's own path can repair it. If
+/// whole map or list. What is stored need not be valid, so this can repair a refused value if the result is valid. If
 /// another client saves meanwhile, the new result is validated again. If a higher layer hides the value, a warning is
 /// logged. `message` may be NULL; a base with a history records it, and others refuse it. `timeout_ms`: as for
 /// gocore_etcd_config_manager_read.
