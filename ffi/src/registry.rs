@@ -58,8 +58,8 @@ pub struct gocore_etcd_register_options {
     pub exclusive: i32,
     /// Must be zero.
     pub reserved: i32,
-    /// 1: return at once, without waiting for etcd. The instance is registered as soon as etcd answers, and the state
-    /// is RECOVERING until then. `timeout_ms` of the call is ignored. 0: wait.
+    /// 1: return at once, without waiting for etcd. The instance is registered as soon as etcd answers, even if a
+    /// newer process has the id by then. Until then, the state is RECOVERING. `timeout_ms` is ignored. 0: wait.
     pub background: i32,
     /// Must be zero.
     pub reserved_2: i32,

@@ -34,8 +34,8 @@ inline gocore_etcd_publish_options to_c(const PublishOptions &options) noexcept
 /// The functions of Kv that publish keys.
 template <typename Kv> class WithPublishing {
 public:
-    /// Writes a key and keeps it in etcd until Publication::unpublish. If another process writes it under a lease, the
-    /// state becomes `conflict`. That is final, also after the other process has removed the key: publish it again.
+    /// Writes a key and keeps it in etcd until Publication::unpublish. If another process overwrites it under a lease,
+    /// the state becomes `conflict`. That is final, also after the other process has removed the key: publish it again.
     /// Empty on an error. See gocore_etcd_kv_publish.
     [[nodiscard]] std::optional<Publication> publish(std::string_view key, std::string_view value,
                                                      const PublishOptions &options, Error &error) const noexcept

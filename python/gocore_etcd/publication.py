@@ -39,7 +39,7 @@ class Publication(PublicationBase, Releasable):
         run_sync(self._set_paused(timeout, is_paused=True))
 
     def resume(self, *, timeout: Timeout = DEFAULT) -> None:
-        """End the effect of :meth:`pause`. If another process has written the key meanwhile, raise ConflictError."""
+        """End the effect of :meth:`pause`. If the key exists by then, raise ConflictError."""
         run_sync(self._set_paused(timeout, is_paused=False))
 
     def unpublish(self, *, timeout: Timeout = DEFAULT) -> None:

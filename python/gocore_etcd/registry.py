@@ -136,9 +136,9 @@ class WithRegistry(ClientBase):
         The client keeps the registration alive, even if you do not keep the result. If the call fails, or Ctrl-C
         interrupts it, whatever was written is removed from etcd.
 
-        If the id is in use, this registration takes it over, and the other one stops for good. With a ``check``, it
-        claims the id only when that first passes, so it can take the id from a newer process. See "Two processes with
-        one id" in ``docs/services.md``.
+        If the id is in use, this registration takes it over, and the other one stops for good. With ``background``
+        or a ``check``, that can happen later, so it can take the id from a newer process. See "Two processes with one
+        id" in ``docs/services.md``.
 
         A check has also failed if it returns ``(False, …)``, a result whose ``returncode`` is a number other than 0, as
         that of ``subprocess.run``, or a response whose ``status_code`` or ``status`` is 400 or higher. Other results

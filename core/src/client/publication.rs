@@ -99,7 +99,7 @@ impl Publication {
     /// Ends the effect of [`Publication::pause`]. 1 request, 1 proposal.
     ///
     /// # Errors
-    /// Same as for [`Publication::update`]. If another process has written the key meanwhile, it keeps it.
+    /// Same as for [`Publication::update`]. Conflict if the key exists by then.
     ///
     /// # Cancel safety
     /// Once the future was polled, the key is written in the background.

@@ -51,7 +51,7 @@ impl Kv {
     ///   15 s; anything else is rounded up to whole seconds, and the TTL that the server grants applies.
     ///
     /// If the key disappears, or is overwritten without a lease, it is written again with the newest value as soon as
-    /// etcd answers. If another process writes it under a lease, the state becomes `Conflict`. That is final, also
+    /// etcd answers. If another process overwrites it under a lease, the state becomes `Conflict`. That is final, also
     /// after the other process has removed the key: publish it again. See "Leases, published keys and views" in
     /// `docs/keys.md`.
     ///

@@ -238,8 +238,7 @@ pub extern "C" fn gocore_etcd_publication_pause_async(
     change_async("publication.pause_async", publication, timeout_ms, completion, err, start_pause(true))
 }
 
-/// Ends the effect of gocore_etcd_publication_pause. If another process has written the key meanwhile, that process
-/// keeps the key.
+/// Ends the effect of gocore_etcd_publication_pause. If the key exists by then, the call fails with CONFLICT.
 ///
 /// `timeout_ms`: at most the client's request timeout, which 0 selects.
 ///

@@ -154,7 +154,7 @@ unsafe impl VersionedStruct for gocore_etcd_txn {
 /// `timeout_ms`: 0 is the client's request timeout.
 ///
 /// Ownership: the caller frees `*result` and `*err`; `txn` is only read during the call. Threads: any; blocks. Errors:
-/// those of any request; LOST in some cases of a lost guard (see the section "Guards"); NOT_FOUND if the lease of a put
+/// those of any request; LOST, as the section "Guards" describes; NOT_FOUND if the lease of a put
 /// does not exist; COMPACTED if the revision of a read was compacted. Since 0.1.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_kv_txn(

@@ -133,8 +133,8 @@ pub extern "C" fn gocore_etcd_kv_update_kind(update: *const gocore_etcd_kv_updat
 /// The revision of the snapshot or of the changes. 0 for the other kinds.
 ///
 /// Revisions never decrease, with one exception: after the cluster was restored from a backup, a snapshot with a lower
-/// revision comes, and later revisions continue from there. So always accept a snapshot as the current state, and never
-/// skip an update because its revision is not higher than the last one.
+/// revision can come, and later revisions continue from there. So always accept a snapshot as the current state, and
+/// never skip an update because its revision is not higher than the last one.
 ///
 /// Ownership: borrows `update`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.1.
 #[unsafe(no_mangle)]
