@@ -2,7 +2,7 @@
 //!
 //! Jobs that start once in a period, on whichever host asks first.
 //!
-//! A period starts at most once, and never after a later one, unless `retry` is set, the job is reset, or the cluster
+//! A period starts at most once without `retry`, and never after a later one, unless the job is reset or the cluster
 //! is restored from a backup. A run holds the lock of the job's name, so runs do not overlap if the work stops when
 //! that lock is lost. See "Further guarantees" in docs/errors.md.
 
