@@ -85,3 +85,24 @@ def test_during_a_watch_only_writing_an_old_copy_undoes_the_change_of_another_cl
         settings.update(lambda newest: replace(newest, port=81))
     settings.stop_watch()
     assert theirs.load().nested() == {"port": 81, "hosts": hosts}
+
+
+@pytest.mark.parametrize("is_refused", [False, True])
+@pytest.mark.parametrize(("call", "hosts"), [("write", ["a", "b"]), ("set", ["theirs"]), ("update", ["theirs"])])
+def test_until_a_read_has_succeeded_only_write_replaces_stored_values_with_defaults(client, call, hosts, is_refused):
+    source = client.config_source("shop")
+    settings = config.Manager("shop", Shop, source=source, validate=is_valid, save_defaults=True)
+    if is_refused:
+        source.save({"port": -1, "hosts": ["theirs"]})
+        with pytest.raises(MalformedError):
+            settings.read()
+    if not is_refused or call == "update":  # `update` reads first, so it needs a valid port
+        source.save({"port": 80, "hosts": ["theirs"]})
+    if call == "write":
+        settings.write(replace(settings.get(), port=81))
+    elif call == "set":
+        settings.set("port", 81)
+    else:
+        settings.update(lambda newest: replace(newest, port=81))
+    stored = source.load()
+    assert (stored["port"], stored["hosts"]) == (81, hosts)

@@ -171,6 +171,16 @@ def test_a_block_releases_the_lock_that_it_has_acquired_again(old):
     assert not lock.is_acquired()
 
 
+def test_a_block_goes_on_after_an_outage_has_ended_its_lock_and_leaves_the_key_of_the_new_owner(endpoint, old):
+    proxy, new_owner = Proxy(endpoint), old.lock("k", ttl=600)
+    with connect(proxy.endpoint, timeout=60) as cut_off, cut_off.lock("k", ttl=3) as lock:
+        proxy.pause()
+        assert new_owner.acquire(60)
+        proxy.resume()
+        assert not lock.is_acquired()
+    assert new_owner.is_acquired()
+
+
 def test_an_uncontended_block_costs_three_writes(endpoint, old):
     with old.lock("k"):
         pass

@@ -191,6 +191,12 @@ def test_a_transaction_evaluates_every_comparison(client):
         assert client.kv.txn([compare]).succeeded is holds
 
 
+@pytest.mark.parametrize("cmp", ["==", "!=", "<", ">"])
+def test_a_comparison_of_the_value_of_a_missing_key_is_false(client, cmp):
+    for value in (b"", b"v"):
+        assert not client.kv.txn([Compare.value(client.key("missing"), cmp, value)]).succeeded
+
+
 @each_api
 def test_a_timeout_reports_whether_a_write_may_have_been_applied(proxied):
     client, proxy = proxied

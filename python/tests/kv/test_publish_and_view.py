@@ -12,6 +12,7 @@ from gocore_etcd import (
     ConflictError,
     DeadlineExceededError,
     InvalidArgumentError,
+    Op,
     Range,
     RegistrationState,
 )
@@ -52,6 +53,35 @@ def test_an_exclusive_publication_in_the_background_ends_in_conflict(client, oth
     second = client.kv.publish(key, "second", exclusive=True, background=True)
     until(lambda: second.state is not RegistrationState.RECOVERING)
     assert (second.state, client.kv.get(key).value) == (RegistrationState.CONFLICT, b"first")
+
+
+def test_an_older_publication_in_the_background_takes_the_key_once_it_reaches_etcd(proxied, other_client, until):
+    client, proxy = proxied
+    key = client.key("status")
+    proxy.pause()
+    older = client.kv.publish(key, "older", ttl=60, background=True)
+    newer = other_client.kv.publish(key, "newer", ttl=60)
+    proxy.resume()
+    until(lambda: (older.state, newer.state) == (RegistrationState.REGISTERED, RegistrationState.CONFLICT))
+    assert other_client.kv.get(key).value == b"older"
+
+
+@pytest.mark.parametrize("resumes", [False, True])
+@pytest.mark.parametrize("write", ["put", "publish"])
+def test_a_paused_publication_leaves_the_key_to_another_process_that_has_written_it(
+    client, other_client, until, write, resumes
+):
+    key = client.key("status")
+    paused = client.kv.publish(key, "ours", ttl=60)
+    paused.pause()
+    getattr(other_client.kv, write)(key, "theirs")
+    theirs = other_client.kv.get(key)
+    if resumes:
+        with pytest.raises(ConflictError, match=r"publication\.resume"):
+            paused.resume()
+        until(lambda: paused.state is RegistrationState.CONFLICT)
+    paused.unpublish()
+    assert (theirs.value, other_client.kv.get(key)) == (b"theirs", theirs)
 
 
 def test_after_a_conflict_a_published_key_stays_away_although_the_other_has_left(client, other_client, until):
@@ -99,6 +129,25 @@ def test_a_view_follows_its_range(client, other_client):
             view.wait_synced(3, timeout=0.01)
     with pytest.raises(ClosedError):
         view.get(one)
+
+
+def test_a_view_shows_one_revision_while_transactions_change_several_keys(client, other_client):
+    puts = [Op.put(client.key("flags", str(number)), "") for number in range(50)]
+
+    def write(times):
+        return [other_client.kv.txn(then=puts).revision for _ in range(times)]
+
+    written, seen = write(1), set()
+    with client.kv.view(client.below("flags")) as view, ThreadPoolExecutor() as thread:
+        view.wait_synced(timeout=60)
+        writing, revision = thread.submit(write, 100), 0
+        while not writing.done() or revision < writing.result()[-1]:
+            listing = view.list()
+            revision = listing.revision
+            seen.add((revision, tuple(kv.mod_revision for kv in listing.kvs)))
+    written += writing.result()
+    for revision, shown in seen:
+        assert shown == (max(each for each in written if each <= revision),) * len(puts)
 
 
 def test_a_view_has_a_length_and_members(client):

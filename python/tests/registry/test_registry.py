@@ -139,6 +139,18 @@ def test_an_exclusive_registration_in_the_background_ends_in_conflict(client, ot
     assert (second.state, stored(first).lease) == (RegistrationState.CONFLICT, first.lease_id)
 
 
+def test_an_older_registration_in_the_background_takes_the_id_once_it_reaches_etcd(
+    proxied, other_client, stored, until
+):
+    client, proxy = proxied
+    proxy.pause()
+    older = client.register(INSTANCE, ttl=60, background=True)
+    newer = other_client.register(INSTANCE, ttl=60)
+    proxy.resume()
+    until(lambda: (older.state, newer.state) == (RegistrationState.REGISTERED, RegistrationState.CONFLICT))
+    assert stored(older).lease == older.lease_id
+
+
 def test_after_a_conflict_an_instance_stays_away_although_the_other_has_left(client, other_client, stored, until):
     older = client.register(INSTANCE)
     with other_client.register(INSTANCE):
