@@ -13,7 +13,7 @@ namespace detail {
 class BorrowedLeadership;
 } // namespace detail
 
-/// A leadership. The destructor releases it in the background.
+/// A leadership, with the guarantee of a Lock and its exceptions. The destructor releases it in the background.
 class [[nodiscard]] Leadership
     : public Losable<gocore_etcd_leadership, gocore_etcd_leadership_loss_reason, gocore_etcd_leadership_wait_lost,
                      gocore_etcd_leadership_on_lost, gocore_etcd_leadership_free> {

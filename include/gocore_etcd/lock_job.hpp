@@ -172,8 +172,8 @@ template <typename Client> class WithJobs {
 public:
     /// Starts the job `name` if no host has started it in this period. Empty if one has, while the lock `name` is
     /// taken, and on an error. Keep the result, as in `if (auto run = client.once(name, options))`: a temporary unlocks
-    /// before the body of the `if` runs. Stop the work if the run's lock is lost, or runs can overlap. See
-    /// gocore_etcd_job_once.
+    /// before the body of the `if` runs. Stop the work if the run's lock is lost, or runs can overlap. After an error,
+    /// the period may run only with `retry`. See gocore_etcd_job_once.
     [[nodiscard]] std::optional<JobRun> once(const std::string &name, const OnceOptions &options,
                                           Error &error) const noexcept
     {

@@ -14,7 +14,7 @@ struct PublishOptions {
     /// Refuse a key that exists already, with ALREADY_EXISTS, instead of replacing it. With `background`, the call
     /// succeeds, and the state becomes `conflict`.
     bool exclusive = false;
-    /// Return at once, and write the key as soon as etcd answers.
+    /// Return at once, and write the key as soon as etcd answers, even if a newer process has it by then.
     bool background = false;
 };
 

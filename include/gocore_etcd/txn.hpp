@@ -69,9 +69,9 @@ public:
     /// conditions, called guards; all must hold.
     ///
     /// The operations of then() run only while the lock is held, unless a restore of etcd has brought back a former
-    /// owner. After a loss, the commit fails with LOST, or just does not succeed. So a compare-and-swap loop must also
-    /// check the lock. If guards are the only conditions, the operations of otherwise() then run, writes included.
-    /// See "Transactions" in docs/keys.md.
+    /// owner. After a loss, the commit fails with LOST, or `succeeded` is false. So a compare-and-swap loop must also
+    /// check the lock. If guards are the only conditions, a loss runs otherwise(), writes included. See "Transactions"
+    /// in docs/keys.md.
     Txn &guarded_by(const Lock &lock)
     {
         guard_ = lock.get();

@@ -60,8 +60,8 @@ class Client(
         lazy: return at once and connect in the background, for as long as that takes. Calls wait for the connection
             within their timeouts. A wrong user name or password is reported by these calls.
         cache_dir: a directory in which the client keeps the last known instances of services and the last known
-            configurations. If etcd does not answer a ``lazy`` client within half a second, service views, configuration
-            sources and managers start with them. A leading ``~/`` is the home directory. See "The cache files" in
+            configurations. If etcd does not answer a ``lazy`` client in time, service views, configuration sources and
+            managers start with them. A leading ``~/`` is the home directory. See "Starting without etcd" in
             ``docs/connecting.md``.
         password_file: a file with the password, in place of ``password``. Line breaks at its end are ignored. It is
             read for each login, so the password can change while the client runs.

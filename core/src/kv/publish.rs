@@ -34,8 +34,9 @@ impl PublishOptions {
         self
     }
 
-    /// Whether to return at once. The key is then written as soon as etcd answers, and the state is `Recovering` until
-    /// then. If it is exclusive and the key exists, the state becomes `Conflict`.
+    /// Whether to return at once. The key is then written as soon as etcd answers, even if a newer process has it by
+    /// then. Until then, the state is `Recovering`. If it is exclusive and the key exists, the state becomes
+    /// `Conflict`.
     pub fn background(mut self, background: bool) -> Self {
         self.background = background;
         self

@@ -35,7 +35,8 @@ pub struct gocore_etcd_publish_options {
     /// 1: refuse a key that exists already, with ALREADY_EXISTS. With `background`, the call succeeds, and the state
     /// becomes CONFLICT. 0: replace it.
     pub exclusive: i32,
-    /// 1: return at once. The key is written as soon as etcd answers, and the state is RECOVERING until then. 0: wait.
+    /// 1: return at once. The key is written as soon as etcd answers, even if a newer process has it by then. Until
+    /// then, the state is RECOVERING. 0: wait.
     pub background: i32,
 }
 

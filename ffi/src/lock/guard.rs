@@ -3,8 +3,8 @@
 //! A guard is the condition that a lock or leadership is still held. The `then_ops` of a transaction with a guard run
 //! only while it is, unless a restore of etcd has brought back a former owner.
 //!
-//! After a loss, the call fails with LOST, or just does not succeed. So a compare-and-swap loop must also check the
-//! lock. If guards are the only conditions, the `else_ops` then run, writes included. The guards of a nested
+//! After a loss, the call fails with LOST, or its conditions count as false. So a compare-and-swap loop must also check
+//! the lock. If guards are the only conditions, a loss runs the `else_ops`, writes included. The guards of a nested
 //! transaction protect only that one. See "Transactions" in docs/keys.md.
 
 use std::ffi::{CString, c_char};

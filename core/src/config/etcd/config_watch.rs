@@ -105,7 +105,7 @@ impl ConfigWatch {
     /// get the newest document without those in between. After etcd was restored from a backup without raising its
     /// revision, the watch can keep a wrong document. See "No missed changes" in `docs/errors.md`.
     ///
-    /// A deletion is reported after nothing was stored for 1 second. If the same values are saved again,
+    /// A deletion is reported late: see "Watching" in `docs/configuration.md`. If the same values are saved again,
     /// [`ConfigChange::changed`] is empty; the change has a new revision for [`EtcdSource::save_if`].
     ///
     /// # Errors

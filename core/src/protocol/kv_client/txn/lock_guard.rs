@@ -14,10 +14,10 @@ impl Txn {
     /// Adds the condition that the owner of `guard` still holds its lock or leadership. The [`then`](Txn::then)
     /// operations run only while it does, unless a restore of etcd has brought back a former owner.
     ///
-    /// After a loss, the call fails with [`Lost`](crate::ErrorKind::Lost), or just does not succeed. So a
-    /// compare-and-swap loop must also check the lock. If guards are the only conditions, the
-    /// [`otherwise`](Txn::otherwise) operations then run, writes included. The guards of a [nested](Op::Txn)
-    /// transaction protect only that one. See "Transactions" in `docs/keys.md`.
+    /// After a loss, the call fails with [`Lost`](crate::ErrorKind::Lost), or `succeeded` is false. So a
+    /// compare-and-swap loop must also check the lock. If guards are the only conditions, a loss runs the
+    /// [`otherwise`](Txn::otherwise) operations, writes included. The guards of a [nested](Op::Txn) transaction protect
+    /// only that one. See "Transactions" in `docs/keys.md`.
     pub fn guarded_by(mut self, guard: impl Into<Guard>) -> Self {
         self.guards.push(guard.into().0);
         self
