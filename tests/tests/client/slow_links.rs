@@ -184,8 +184,11 @@ async fn a_view_is_behind_if_the_grpc_proxy_keeps_resetting_its_stalled_connecti
         tokio::time::sleep(Duration::from_secs(5)).await;
         let resumed = log.lines(&["watches resumed"]).len();
         narrow.drop_connections();
-        let has_resumed = async || (log.lines(&["watches resumed"]).len() > resumed).then_some(());
-        eventually(LONG_TIMEOUT, "a new stream confirms the watch", has_resumed).await;
+        // The confirmation can share a packet with the large event. Then it is lost too, and the client gives up the
+        // stream for snapshots.
+        let has_given_up = || !log.lines(&["but not the creation of watches"]).is_empty();
+        let has_tried = async || (log.lines(&["watches resumed"]).len() > resumed || has_given_up()).then_some(());
+        eventually(LONG_TIMEOUT, "a new stream confirms the watch, or is given up", has_tried).await;
     }
     assert!(view.age() >= Duration::from_secs(5), "{:?}", view.age());
     assert_eq!(client.status().watches[0].state, "behind");
