@@ -14,6 +14,7 @@ use tempfile::TempDir;
 /// A machine with only Rust, a C compiler and Python. Nothing is built or unpacked yet, not even for tools/protoc.
 struct FreshMachine {
     dir: TempDir,
+    path: OsString,
     server: Server,
 }
 
@@ -26,7 +27,7 @@ impl FreshMachine {
         // Share the downloaded crates, but not their unpacked sources in `registry/src`.
         link_entries(&cargo_home, &dir.path().join("cargo"), "registry");
         link_entries(&cargo_home.join("registry"), &dir.path().join("cargo/registry"), "src");
-        Self { dir, server: Server::plain().await }
+        Self { path: path_without_protoc(dir.path()), dir, server: Server::plain().await }
     }
 
     /// Installs the package into an empty environment, as the documents say, and acquires a lock there.
@@ -38,7 +39,7 @@ impl FreshMachine {
         let python = Python::at(&env.join("bin/python"));
         let mut install = python.command();
         install.args(["-m", "pip", "--disable-pip-version-check", "install", "--no-deps", package]);
-        remove_package_env(&mut install).env_remove("PROTOC").env("PATH", without_protoc()).current_dir("/");
+        remove_package_env(&mut install).env_remove("PROTOC").env("PATH", &self.path).current_dir("/");
         install.env("CARGO_HOME", self.dir.path().join("cargo"));
         // All builds use the same folder, so that common parts are built once.
         install.env("CARGO_TARGET_DIR", self.dir.path().join("target"));
@@ -64,10 +65,18 @@ fn link_entries(from: &Path, to: &Path, left_out: &str) {
     }
 }
 
-fn without_protoc() -> OsString {
+/// The PATH, where each directory with protoc is replaced by one below `scratch` that has its other programs.
+fn path_without_protoc(scratch: &Path) -> OsString {
     let path = env::var_os("PATH").unwrap_or_default();
-    let has_protoc = |dir: &Path| dir.join("protoc").exists();
-    env::join_paths(env::split_paths(&path).filter(|dir| !has_protoc(dir))).expect("it came from there")
+    let dirs = env::split_paths(&path).enumerate().map(|(number, dir)| {
+        if !dir.join("protoc").exists() {
+            return dir;
+        }
+        let others = scratch.join(format!("bin-{number}"));
+        link_entries(&dir, &others, "protoc");
+        others
+    });
+    env::join_paths(dirs).expect("no directory has a colon")
 }
 
 #[tokio::test(flavor = "multi_thread")]
