@@ -4,7 +4,7 @@
 //!
 //! A lock is reported as lost before etcd can give it to the next owner. That can fail if clocks run at different
 //! rates, etcd's gRPC proxy delays responses, or the lock ends early in etcd, as by a revoke. Even then, etcd refuses
-//! the former owner's guarded writes, except after a restore from a backup. See "One owner at a time" in
+//! the former owner's gocore_etcd_lock_put, except after a restore from a backup. See "One owner at a time" in
 //! docs/errors.md.
 //!
 //! With `shared` or `limit` in the options, readers or a limited number of holders share a lock. The plain lock is then
