@@ -9,12 +9,14 @@ import subprocess
 import sys
 import time
 import uuid
+import weakref
 from functools import partial
 
 import pytest
 
 import gocore_etcd
 from gocore_etcd import aio
+from gocore_etcd._internal.shared.handlers import THREAD_RUNNER, Subscription
 from support.app_settings import ConfigDir, Settings
 from support.async_adapter import LoopThread
 from support.helpers import Proxy, Script
@@ -36,6 +38,27 @@ collect_ignore = ["hosts"]
 
 WAIT_TIMEOUT = 60.0
 """How long something immediate may take while the machine is busy with other tests, in seconds."""
+
+
+@pytest.fixture(autouse=True)
+def subscriptions_end_with_their_test():
+    """Cancel the subscriptions of the blocking API that a test leaves, so that none takes a thread in a later test.
+
+    That of a custom source, for example, would run once more whenever the garbage collector deletes its manager.
+    """
+    made, init = [], Subscription.__init__
+
+    def init_and_record(subscription, *args, **options):
+        init(subscription, *args, **options)
+        if subscription._handler_runner is THREAD_RUNNER:
+            made.append(weakref.ref(subscription))
+
+    Subscription.__init__ = init_and_record
+    yield
+    Subscription.__init__ = init
+    for reference in made:
+        if (subscription := reference()) is not None:
+            subscription.cancel()
 
 
 @pytest.fixture
