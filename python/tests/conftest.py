@@ -1,6 +1,7 @@
 """Fixtures. Every test uses a real etcd: the fixture ``etcd`` of the package's own plugin."""
 
 import asyncio
+import gc
 import itertools
 import logging
 import os
@@ -156,7 +157,15 @@ def _until(condition, what="it", within=WAIT_TIMEOUT):
 
 
 @pytest.fixture
-def call_with_interrupt():
+def without_collector():
+    """Turn the garbage collector off. It runs the finalizers of earlier tests, where an interrupt would be lost."""
+    gc.disable()
+    yield
+    gc.enable()
+
+
+@pytest.fixture
+def call_with_interrupt(without_collector):
     return _call_with_interrupt
 
 

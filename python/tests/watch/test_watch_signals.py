@@ -42,7 +42,7 @@ class Alarm:
 
 
 @pytest.fixture
-def alarm():
+def alarm(without_collector):
     alarm = Alarm()
     before = signal.signal(signal.SIGALRM, alarm.ring)
     yield alarm
