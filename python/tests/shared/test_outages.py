@@ -108,7 +108,7 @@ def test_a_view_has_an_age_after_its_process_was_suspended(script, endpoint):
             while view.age():
                 pass
         """
-    with script.start(source) as process:
+    with script.start(source, process_group=0) as process:
         assert float(process.stdout.readline()) == 0
         proxy.pause()  # any message of the watch would end the age before it is read
         process.send_signal(signal.SIGSTOP)

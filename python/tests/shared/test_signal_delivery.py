@@ -52,7 +52,7 @@ class Sleeper:
 def sleeping(script, until):
     @contextmanager
     def sleeping(code):
-        with script.start(SLEEPING.format(code=code)) as process:
+        with script.start(SLEEPING.format(code=code), process_group=0) as process:
             try:
                 sleeper = Sleeper(process, until)
                 sleeper.expect_dot()

@@ -175,11 +175,15 @@ class Script:
     def __init__(self, endpoint, prefix):
         self._args = [endpoint, prefix]
 
-    def start(self, source, *python_flags):
+    def start(self, source, *python_flags, process_group=None):
+        """Start a program. One that the test stops needs ``process_group=0``.
+
+        In the group of the tests, it could get SIGHUP and SIGCONT when a command that ``gocore-etcd`` supervises exits.
+        """
         head = "import sys\nENDPOINT, PREFIX = sys.argv[1:3]\n"
         command = [sys.executable, *python_flags, "-c", head + textwrap.dedent(source), *self._args]
         pipe = subprocess.PIPE
-        return subprocess.Popen(command, stdin=pipe, stdout=pipe, stderr=pipe, text=True)
+        return subprocess.Popen(command, stdin=pipe, stdout=pipe, stderr=pipe, text=True, process_group=process_group)
 
     def run(self, source, *python_flags, within=300):
         """Run a program until it ends. Return (exit code, stdout, stderr)."""

@@ -15,13 +15,16 @@ pub(crate) fn send_signal(child: &Child, signal: i32) {
 
 /// Skips lines until one contains `text`, and returns that one.
 pub(crate) async fn next_line_with(lines: &mut Lines<impl AsyncBufRead + Unpin>, text: &str) -> String {
+    let mut skipped = Vec::new();
     let found = async {
         loop {
             let line = lines.next_line().await.expect("UTF-8").expect("it runs");
             if line.contains(text) {
                 return line;
             }
+            skipped.push(line);
         }
     };
-    tokio::time::timeout(WAIT_TIMEOUT, found).await.unwrap_or_else(|_| panic!("no line contains {text:?}"))
+    let found = tokio::time::timeout(WAIT_TIMEOUT, found).await;
+    found.unwrap_or_else(|_| panic!("no line contains {text:?}: {skipped:#?}"))
 }
