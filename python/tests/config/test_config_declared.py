@@ -102,7 +102,7 @@ def test_an_unreadable_duration_time_or_decimal_is_named_without_its_value(confi
     config_dir.write(line)
     with pytest.raises(MalformedError, match=line.partition(":")[0] + ": expected") as caught:
         config.Manager("app", TimeSettings(), path=config_dir.path).read()
-    assert "31" not in str(caught.value)
+    assert "31" not in str(caught.value).replace(str(config_dir.path), "")
 
 
 def test_a_model_reads_durations_as_go_writes_them(config_dir):

@@ -14,16 +14,16 @@ fn manager(directory: &Directory, strict: bool) -> Manager<Value> {
 
 #[tokio::test]
 async fn a_map_for_a_number_is_refused_during_a_watch_and_other_kinds_only_if_strict() {
-    let directory = Directory::with("port: 80a\ntag: 1.10\n");
+    let directory = Directory::with("port: 80 or so\ntag: 1.10\n");
     let refused = manager(&directory, true).read().await.unwrap_err();
-    assert!(refused.kind() == ErrorKind::Malformed && !refused.to_string().contains("80a"), "{refused}");
+    assert!(refused.kind() == ErrorKind::Malformed && !refused.to_string().contains("80 or so"), "{refused}");
     let (manager, (send, mut errors)) = (manager(&directory, false), mpsc::unbounded_channel());
     manager.on_error(move |error| drop(send.send(error.to_string())));
     manager.start_watch().await.unwrap();
     directory.write("port: {a: 1}\n");
     let error = timeout(WAIT_TIMEOUT, errors.recv()).await.unwrap().unwrap();
     assert!(error.contains("port: expected a number, found a map"), "{error}");
-    assert_eq!(*manager.get(), json!({"port": "80a", "tag": "1.10", "labels": {}}));
+    assert_eq!(*manager.get(), json!({"port": "80 or so", "tag": "1.10", "labels": {}}));
     assert!(manager.last_error().is_some());
 }
 
