@@ -31,7 +31,7 @@ signal.signal(signal.SIGINT, signal.default_int_handler)
 create_library_loggers()
 
 # Whether there is a warning about an old etcd depends on the machine.
-VERSION_LOGGER = "gocore_etcd.transport.server_version"
+VERSION_LOGGER = "gocore_etcd.transport.upkeep.server_version"
 logging.getLogger(VERSION_LOGGER).setLevel(logging.ERROR)
 
 # These need servers that `cargo xtask test --all --test python hosts` installs.

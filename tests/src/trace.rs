@@ -12,7 +12,7 @@ use tracing_subscriber::fmt::format::FmtSpan;
 use crate::eventually;
 
 /// The target of the warning about an old etcd. Whether it appears depends on the machine.
-const VERSION_WARNING: &str = "gocore_etcd_core::transport::server_version";
+const VERSION_WARNING: &str = "gocore_etcd_core::transport::upkeep::server_version";
 
 /// Sends `tracing` events to the captured output of the test, filtered by `RUST_LOG` (default: `warn`). Servers and
 /// clusters call this when they start.

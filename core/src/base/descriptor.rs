@@ -10,8 +10,6 @@ use crate::base::keyspace::{self, Keyspace};
 mod address;
 mod json;
 
-const LOG: &str = "gocore_etcd_core::descriptor";
-
 /// The maximum size of a stored value in bytes. etcd refuses requests above 1.5 MiB by default.
 const MAX_VALUE: usize = 1024 * 1024;
 
@@ -87,9 +85,7 @@ impl Descriptor {
     pub(crate) fn warn_if_unreachable(&self) {
         if let Some(why) = address::why_unreachable(&self.address) {
             let Self { name, id, address, .. } = self;
-            tracing::warn!(
-                target: LOG, name, id, address, "other machines cannot reach this instance: its address {why}"
-            );
+            tracing::warn!(name, id, address, "other machines cannot reach this instance: its address {why}");
         }
     }
 

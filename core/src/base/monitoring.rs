@@ -25,8 +25,6 @@ pub use self::status::{ClientStatus, EndpointStatus, HoldingStatus, LastError};
 use self::status_entries::StatusEntries;
 pub(crate) use self::status_entries::{StatusEntryKind, StatusGuard, StatusSource};
 
-const LOG: &str = "gocore_etcd_core::monitoring";
-
 /// Collects what a client reports. Clones share it.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Monitor(Arc<Inner>);
@@ -81,7 +79,7 @@ impl Monitor {
 /// A span for an operation that may consist of several requests. For a lock or election, `key` omits the last
 /// segment, which identifies the contender.
 pub(crate) fn operation_span(op: &'static str, key: &str) -> Span {
-    tracing::debug_span!(target: LOG, "etcd_operation", op, key = printable(key.as_bytes()))
+    tracing::debug_span!("etcd_operation", op, key = printable(key.as_bytes()))
 }
 
 #[cfg(test)]

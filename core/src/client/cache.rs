@@ -40,8 +40,6 @@ pub(crate) use self::stamp::ResponseStamp;
 use self::writer::CacheFileWriter;
 pub(crate) use self::writer::LazySnapshot;
 
-const LOG: &str = "gocore_etcd_core::cache";
-
 /// How often the client checks whether its files still exist.
 const CHECK_INTERVAL: Duration = Duration::from_secs(2);
 
@@ -169,7 +167,7 @@ impl Directory {
                 let check =
                     move || ranges.iter().flat_map(|range| range.writers()).for_each(CacheFileWriter::write_if_missing);
                 if let Err(error) = blocking::run(check).await {
-                    tracing::debug!(target: LOG, %error, "the files of the cache could not be checked");
+                    tracing::debug!(%error, "the files of the cache could not be checked");
                 }
             }
             if is_closing {
@@ -284,8 +282,7 @@ impl CachedRange {
         let handle = self.0.clone()?;
         let read = blocking::run(move || fallback::last_accepted(&handle, after_a_response)).await;
         let read = read.unwrap_or_else(|error| Err(error.to_string()));
-        read.inspect_err(|why| tracing::warn!(target: LOG, why, "the last accepted configuration cannot be used"))
-            .ok()?
+        read.inspect_err(|why| tracing::warn!(why, "the last accepted configuration cannot be used")).ok()?
     }
 
     /// What to start with if etcd does not answer.

@@ -1,9 +1,9 @@
-"""The loggers of the library, from ``tests/data/log_targets.txt``."""
+"""The loggers of the library, which are named after the modules of the core."""
 
 import logging
 from pathlib import Path
 
-TARGETS = Path(__file__).parents[3] / "tests" / "data" / "log_targets.txt"
+CORE = Path(__file__).parents[3] / "core" / "src"
 
 
 def create_library_loggers():
@@ -12,5 +12,7 @@ def create_library_loggers():
     Before each phase of a test, pytest iterates over all loggers without a lock. It fails with "dictionary changed size
     during iteration" if another thread creates one meanwhile.
     """
-    for target in TARGETS.read_text().splitlines():
-        logging.getLogger(".".join(["gocore_etcd", *target.split("::")[1:]]))
+    for source in CORE.rglob("*.rs"):
+        if b"tracing::" in source.read_bytes():
+            modules = source.relative_to(CORE).with_suffix("").parts
+            logging.getLogger(".".join(["gocore_etcd", *modules]).removesuffix(".mod"))

@@ -298,7 +298,9 @@ async fn a_missing_permission_gives_one_warning_and_delays_nothing() {
         let server = Server::with_restricted_user().await;
         server.grant_permission(Permission::read_write("/go-core/config/app/").with_prefix()).await;
         // The transport warns if etcd stalls.
-        let log = Log::capture("warn,gocore_etcd_core::transport::endpoint=off,gocore_etcd_core::registry=debug");
+        let log = Log::capture(
+            "warn,gocore_etcd_core::transport::endpoints=off,gocore_etcd_core::coordination::publisher=debug",
+        );
         stalls.watch(&server);
         let client = client_of_user(&server).await;
         let source = source(&client);

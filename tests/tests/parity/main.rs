@@ -1,6 +1,5 @@
 //! Compares names.md with the public names of each language, in both directions, and their lists of errors.
 
-mod log_targets;
 mod surface;
 mod table;
 

@@ -9,8 +9,6 @@ use crate::base::time::Deadline;
 use crate::base::{blocking, error};
 use crate::protocol::kv_client::Snapshot;
 
-const LOG: &str = "gocore_etcd_core::cache::fallback";
-
 /// How long to wait for etcd.
 const FIRST_WAIT: Duration = Duration::from_millis(500);
 /// The wait if another request of this client has already been unanswered for that long. A program that starts several
@@ -107,7 +105,7 @@ impl CacheFallback {
         let read = match read {
             Ok(Ok(read)) => read,
             Ok(Err(failure @ blocking::Failure::NoThread(_))) => {
-                tracing::debug!(target: LOG, %failure, "the last known state cannot be read yet");
+                tracing::debug!(%failure, "the last known state cannot be read yet");
                 return None;
             }
             Ok(Err(failure)) => Err(failure.to_string()),
@@ -120,14 +118,14 @@ impl CacheFallback {
             Ok(Some(cached)) => {
                 let age = cached.age;
                 tracing::warn!(
-                    target: LOG, %file, ?age,
+                    %file, ?age,
                     "etcd does not answer: starting with the last known state, which may be old"
                 );
                 Some(cached)
             }
             Err(why) => {
                 tracing::warn!(
-                    target: LOG, %file, why, "etcd does not answer, and the last known state cannot be used"
+                    %file, why, "etcd does not answer, and the last known state cannot be used"
                 );
                 None
             }

@@ -11,8 +11,6 @@ use super::format::{CacheIdentity, MAX_BYTES, checksum, decode, encode};
 use crate::base::time::{wall_clock, wall_clock_since};
 use crate::protocol::kv_client::Snapshot;
 
-const LOG: &str = "gocore_etcd_core::cache::file";
-
 /// How old a temporary file must be to count as left behind by a killed program.
 const ABANDONED_AGE: Duration = Duration::from_secs(60 * 60);
 
@@ -75,7 +73,7 @@ impl CacheFile {
         if !self.is_clean.swap(true, Ordering::Relaxed)
             && let Err(error) = self.remove_stale_temp_files()
         {
-            tracing::debug!(target: LOG, %error, "old temporary files could not be removed");
+            tracing::debug!(%error, "old temporary files could not be removed");
         }
         Ok(())
     }

@@ -13,8 +13,6 @@ use crate::base::tasks::Tasks;
 use crate::base::time::{Deadline, SuspendAwareInstant};
 use crate::protocol::kv_client::Snapshot;
 
-const LOG: &str = "gocore_etcd_core::cache::writer";
-
 /// How long a change waits for further ones, so that thousands of changes are few writes.
 const DELAY: Duration = Duration::from_secs(1);
 /// When a failed write is tried again, for example because the disk was full.
@@ -238,7 +236,7 @@ impl CacheFileWriter {
         if !had_failed {
             let file = self.file.path();
             tracing::warn!(
-                target: LOG, %error, file = %file.display(), "the last known state cannot be kept for the next start"
+                %error, file = %file.display(), "the last known state cannot be kept for the next start"
             );
         }
     }

@@ -9,8 +9,6 @@ use std::time::{Duration, Instant};
 // `File::try_lock` needs a newer Rust than we ask for.
 use rustix::fs::{FlockOperation, flock};
 
-const LOG: &str = "gocore_etcd_core::config::file::save";
-
 /// Whoever holds the lock for longer is stopped, or uses it for something else, as `flock DIRECTORY COMMAND` does.
 const MAX_WAIT: Duration = Duration::from_millis(250);
 const RETRY_INTERVAL: Duration = Duration::from_millis(1);
@@ -27,7 +25,7 @@ impl DirectoryLocker {
     pub(super) fn lock(&self, directory: &Path) -> Option<DirectoryLock> {
         let lock = DirectoryLock::acquire(directory, self.max_wait());
         self.has_failed.store(lock.is_err(), Ordering::Relaxed);
-        lock.inspect_err(|error| tracing::debug!(target: LOG, %error, "saving without a lock on the directory")).ok()
+        lock.inspect_err(|error| tracing::debug!(%error, "saving without a lock on the directory")).ok()
     }
 
     fn max_wait(&self) -> Duration {
@@ -55,7 +53,7 @@ impl Drop for DirectoryLock {
     /// Closing would not release the lock if the process has forked meanwhile.
     fn drop(&mut self) {
         if let Err(error) = flock(&self.0, FlockOperation::Unlock) {
-            tracing::debug!(target: LOG, %error, "unlocking the directory failed");
+            tracing::debug!(%error, "unlocking the directory failed");
         }
     }
 }

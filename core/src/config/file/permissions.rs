@@ -5,8 +5,6 @@ use std::io;
 use std::os::unix::fs::{MetadataExt, PermissionsExt, fchown};
 use std::path::Path;
 
-const LOG: &str = "gocore_etcd_core::config::file::save";
-
 /// Gives a new file the mode, ACL, owner and group of the previous one. Only root may change the owner, so for other
 /// users it usually changes; the group can usually be kept.
 pub(super) fn copy_permissions(file: &File, previous: &Path, before: &fs::Metadata) -> io::Result<()> {
@@ -16,7 +14,7 @@ pub(super) fn copy_permissions(file: &File, previous: &Path, before: &fs::Metada
         && fchown(file, Some(before.uid()), Some(before.gid())).is_err()
         && let Err(error) = fchown(file, None, Some(before.gid()))
     {
-        tracing::debug!(target: LOG, %error, "the group of the configuration file could not be kept");
+        tracing::debug!(%error, "the group of the configuration file could not be kept");
         has_same_group = false;
     }
     // The permissions of the old group must not apply to another group.
@@ -56,7 +54,7 @@ fn copy_acl(file: &File, previous: &Path, has_same_owner: bool, group_limit: u8)
         Err(_) if matches!(fgetxattr(file, NAME, &mut acl[..]), Ok(MIN_SIZE..)) => group_limit,
         Err(error) => {
             let file = previous.display();
-            tracing::warn!(target: LOG, %error, %file, "the ACL of the configuration file could not be kept");
+            tracing::warn!(%error, %file, "the ACL of the configuration file could not be kept");
             group
         }
     }

@@ -116,7 +116,7 @@ impl RunningWork {
             abandoned.dedup_by(|(a, _), (b, _)| a == b);
             for (key, _) in abandoned {
                 tracing::warn!(
-                    target: super::LOG, key,
+                    key,
                     "closing releases a lock or leadership whose work still runs, so the next owner may start beside \
                      it: stop the work and wait for it before you close the client"
                 );

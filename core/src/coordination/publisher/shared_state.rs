@@ -13,9 +13,6 @@ use crate::base::sync::locked;
 use crate::protocol::kv_client::KvClient;
 use crate::protocol::lease_client::Revocation;
 
-/// The `tracing` target. Users configure their logs by this name.
-pub(super) const LOG: &str = "gocore_etcd_core::registry";
-
 /// The status of a registration, shared by its owner, its background task and the tasks that wait for a change.
 ///
 /// A program may keep many thousand registrations, so this uses a mutex and a `Notify`, which need less memory
@@ -92,7 +89,7 @@ impl PublisherState {
             (_, RegistrationState::Recovering) => {
                 let (key, what) =
                     (self.printable_key(), self.key_kind.instance_or_key("an instance", "a published key"));
-                tracing::warn!(target: LOG, key, "{what} may be gone: its lease was not renewed in time");
+                tracing::warn!(key, "{what} may be gone: its lease was not renewed in time");
             }
             (RegistrationState::Recovering, _) => self.log_restored(),
             _ => {}
@@ -103,7 +100,7 @@ impl PublisherState {
     pub(super) fn log_restored(&self) {
         self.kv_client.transport().monitor().metrics().record_reregistration();
         let what = self.key_kind.instance_or_key("an instance is registered", "a key is published");
-        tracing::info!(target: LOG, key = self.printable_key(), "{what} again");
+        tracing::info!(key = self.printable_key(), "{what} again");
     }
 
     /// Calls [`PublisherState::refresh_state`] after each change of the current lease.

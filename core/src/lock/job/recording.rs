@@ -9,7 +9,6 @@ use std::time::Duration;
 
 use tokio::sync::watch;
 
-use super::LOG;
 use super::record::Record;
 use super::store::{JobStore, ReplaceOutcome};
 use crate::base::error::{Error, ErrorKind, Result};
@@ -39,7 +38,7 @@ impl Drop for Outcome {
             None => "the client was closed".to_owned(),
         };
         let job = self.job.as_str();
-        tracing::warn!(target: LOG, job, error, "a job's result may not be recorded: the run may count as interrupted");
+        tracing::warn!(job, error, "a job's result may not be recorded: the run may count as interrupted");
     }
 }
 
@@ -66,7 +65,7 @@ impl Recording {
             drop((outcome, final_write));
             if let Err(error) = owner.release(op).await {
                 // A caller gets this error from its own call of `release`.
-                tracing::debug!(target: LOG, job = store.name, %error, "releasing a job's lock failed");
+                tracing::debug!(job = store.name, %error, "releasing a job's lock failed");
             }
         });
         Self(receiver)
@@ -110,11 +109,11 @@ async fn write(op: &'static str, store: &JobStore, owner: &Owner, revision: i64,
             Ok(ReplaceOutcome::StoredAt(_)) => return Ok(()),
             Ok(ReplaceOutcome::Changed(_)) => {
                 // Another run may have started. Releasing the lock reports it if the lock was lost.
-                tracing::info!(target: LOG, job = store.name, "a job's record changed during its run");
+                tracing::info!(job = store.name, "a job's record changed during its run");
                 return Ok(());
             }
             Err(error) if error.is_retryable() => {
-                tracing::debug!(target: LOG, job = store.name, %error, "recording a result failed; trying again");
+                tracing::debug!(job = store.name, %error, "recording a result failed; trying again");
                 backoff.pause().await;
             }
             Err(error) => return Err(error),

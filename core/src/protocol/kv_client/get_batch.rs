@@ -30,8 +30,6 @@ use crate::base::tasks::Tasks;
 use crate::base::time::Deadline;
 use crate::transport::CallKind;
 
-const LOG: &str = "gocore_etcd_core::kv_client::get_batch";
-
 /// The maximum number of gets in one request. All of them wait for the largest value, and etcd accepts 128 operations
 /// by default.
 const MAX_GETS: usize = 32;
@@ -173,7 +171,7 @@ impl GetBatcher {
             Err(error) => error,
         };
         if !concerns_all_gets(&error) {
-            tracing::debug!(target: LOG, %error, "a request with several gets was refused, each is sent separately");
+            tracing::debug!(%error, "a request with several gets was refused, each is sent separately");
             self.shrink(error.kind(), batch.len());
         }
         // In an outage, the error at the deadline is that of the last attempt.

@@ -49,7 +49,7 @@ impl SlowStreams {
             let (stream, unanswered) = self.0.remove(index);
             match response.transpose() {
                 Some(Err(error)) if error.kind() == ErrorKind::Unavailable => {
-                    tracing::debug!(target: super::LOG, %error, "a slow keep-alive stream ended");
+                    tracing::debug!(%error, "a slow keep-alive stream ended");
                 }
                 Some(response) => return LateAnswer { stream, unanswered, response },
                 None => {}

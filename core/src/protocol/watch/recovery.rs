@@ -13,8 +13,6 @@ use crate::base::tasks::PendingRead;
 use crate::base::time::Backoff;
 use crate::protocol::kv_client::{KvClient, StoreRevision};
 
-const LOG: &str = "gocore_etcd_core::watch::recovery";
-
 /// The name of the operation in errors.
 const RESYNC: &str = "watch.resync";
 
@@ -132,10 +130,10 @@ impl Retries {
             if self.compactions == COMPACTIONS_BEFORE_WARNING {
                 self.compactions += 1;
                 tracing::warn!(
-                    target: LOG, %error, "the snapshots of a watch are compacted before they have arrived; trying again"
+                    %error, "the snapshots of a watch are compacted before they have arrived; trying again"
                 );
             }
-            tracing::debug!(target: LOG, %error, "the read for a watch failed; trying again");
+            tracing::debug!(%error, "the read for a watch failed; trying again");
             pause = self.backoff.next_pause();
         }
     }

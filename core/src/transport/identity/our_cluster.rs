@@ -16,8 +16,6 @@ use super::cluster_vote::{ClusterVote, Outcome, UNKNOWN_CLUSTER};
 use crate::base::sync::locked;
 use crate::base::time::{SuspendAwareInstant, sleep_until};
 
-const LOG: &str = "gocore_etcd_core::transport::our_cluster";
-
 /// Why a connection or a response is refused. Ids are hexadecimal, as in etcd's log.
 #[derive(Clone, Debug, thiserror::Error)]
 pub(in crate::transport) enum WrongCluster {
@@ -116,7 +114,6 @@ impl OurCluster {
                 },
                 Outcome::NoMajority(ids) => return Err(WrongCluster::NoMajority { found, clusters: ids.len() }),
                 Outcome::Replaced { old, new } => tracing::warn!(
-                    target: LOG,
                     old = format_args!("{old:x}"),
                     new = format_args!("{new:x}"),
                     "the cluster was replaced: what was held in the old one is lost, and the new one is used"

@@ -50,7 +50,7 @@ impl Transport {
                         avoid = Some(Vec::new());
                     }
                     Err(error) if error.is_retryable() && !attempts.is_empty() => {
-                        tracing::debug!(target: super::keep_alive_stream::LOG, %error, "a copy of a renewal failed");
+                        tracing::debug!(%error, "a copy of a renewal failed");
                     }
                     result => return result,
                 },

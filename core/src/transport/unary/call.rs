@@ -12,8 +12,6 @@ use crate::base::time::SuspendAwareInstant;
 use crate::transport::handle::Transport;
 use crate::transport::wire::{Method, Request};
 
-const LOG: &str = "gocore_etcd_core::transport::call";
-
 impl Transport {
     /// Sends one request. Retries it, also at other endpoints, as `call` allows.
     ///
@@ -26,7 +24,7 @@ impl Transport {
     /// Dropping the future discards the response. A write that was sent may still be applied.
     pub(crate) async fn call<R: Request>(&self, call: Call<'_>, request: &R) -> Result<R::Response> {
         let started = SuspendAwareInstant::now();
-        let span = tracing::debug_span!(target: LOG, "etcd_request", op = call.op, key = printable(call.key));
+        let span = tracing::debug_span!("etcd_request", op = call.op, key = printable(call.key));
         // Boxed only if the span is enabled, because a future that is instrumented takes its space twice.
         let response = match span.is_disabled() {
             true => self.send_and_decode(&call, request).await,

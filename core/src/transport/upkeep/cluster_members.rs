@@ -21,8 +21,6 @@ use crate::transport::unary::retry::Call;
 use crate::transport::unary::retry_policy::CallKind;
 use crate::transport::wire::MemberListRequest;
 
-const LOG: &str = "gocore_etcd_core::transport::cluster_members";
-
 /// The addresses of a cluster's members.
 struct AdvertisedAddresses {
     /// Who has sent the list. etcd's gRPC proxy sends no ids.
@@ -55,9 +53,7 @@ impl Transport {
             match self.list_advertised(Deadline::after(timeout)).await {
                 Ok(advertised) if advertised.sender.cluster_id == UNKNOWN_CLUSTER => {
                     if !std::mem::replace(&mut has_warned, true) {
-                        tracing::warn!(
-                            target: LOG, "auto_sync_interval has no effect: etcd's gRPC proxy does not list the members"
-                        );
+                        tracing::warn!("auto_sync_interval has no effect: etcd's gRPC proxy does not list the members");
                     }
                 }
                 Ok(advertised) => {
@@ -67,12 +63,11 @@ impl Transport {
                     self.update_endpoints(addresses);
                 }
                 Err(error) if error.is_retryable() => tracing::debug!(
-                    target: LOG, %error, "the members could not be listed"
+                    %error, "the members could not be listed"
                 ),
                 Err(error) => {
                     if !std::mem::replace(&mut has_warned, true) {
                         tracing::warn!(
-                            target: LOG,
                             %error,
                             "auto_sync_interval has no effect: etcd does not let this user list its members; 3.4.42, \
                              3.5.28 and 3.6.9 let only root, later versions every user"
@@ -111,7 +106,7 @@ impl Transport {
                         let found = transport.addresses_in_this_cluster(advertised, deadline, &mut other_clusters);
                         transport.update_endpoints(found.await.into_iter().chain(given.clone()).collect());
                     }
-                    Err(error) => tracing::debug!(target: LOG, %error, "the members could not be listed"),
+                    Err(error) => tracing::debug!(%error, "the members could not be listed"),
                 }
                 tokio::time::sleep(jittered(INTERVAL)).await;
                 listed = transport.list_advertised(Deadline::after(timeout)).await;
@@ -176,7 +171,7 @@ impl Transport {
                 addresses.insert(address);
             } else if other_clusters.insert(address.clone()) {
                 tracing::warn!(
-                    target: LOG, endpoint = %address,
+                    endpoint = %address,
                     "not used: another cluster or member answers at this advertised address"
                 );
             }
@@ -191,7 +186,7 @@ impl Transport {
         let is_new = |address: &&Address| known.iter().all(|endpoint| endpoint.address() != *address);
         let added: Vec<_> = advertised.iter().filter(is_new).cloned().collect();
         if let Err(error) = self.add_addresses(&added) {
-            tracing::warn!(target: LOG, %error, "an advertised address cannot be used");
+            tracing::warn!(%error, "an advertised address cannot be used");
         }
         let (kept, former): (Vec<_>, Vec<_>) =
             known.iter().cloned().partition(|endpoint| advertised.contains(endpoint.address()));

@@ -19,8 +19,6 @@ use crate::transport::identity::cluster_id;
 use crate::transport::identity::cluster_vote::UNKNOWN_CLUSTER;
 use crate::transport::timing::{MAX_PROBE_PAUSE, MIN_PROBE_PAUSE};
 
-const LOG: &str = "gocore_etcd_core::transport::cluster_members";
-
 impl Transport {
     /// Runs until it is dropped. Must share a task with what else adds these addresses, so that none is added twice.
     /// `timeout` limits one attempt.
@@ -43,9 +41,9 @@ impl Transport {
                 };
                 match added {
                     Ok(()) => tracing::info!(
-                        target: LOG, endpoint = %address, "all endpoints are down; this given address is used again"
+                        endpoint = %address, "all endpoints are down; this given address is used again"
                     ),
-                    Err(why) => tracing::debug!(target: LOG, endpoint = %address, %why, "a given address is not used"),
+                    Err(why) => tracing::debug!(endpoint = %address, %why, "a given address is not used"),
                 }
                 backoff.pause().await;
             }
@@ -67,7 +65,7 @@ impl Transport {
                 Ok((found, Err(wrong))) => {
                     if warned_of.replace(found) != Some(found) {
                         tracing::warn!(
-                            target: LOG, endpoint = %address,
+                            endpoint = %address,
                             "all endpoints are down, and this given address is not used: {wrong}; if that cluster \
                              replaces ours, restart the program"
                         );

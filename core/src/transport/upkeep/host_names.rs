@@ -17,8 +17,6 @@ use crate::transport::handle::Transport;
 use crate::transport::http2::target::{Location, look_up};
 use crate::transport::timing::SILENCE_TIMEOUT;
 
-const LOG: &str = "gocore_etcd_core::transport::host_names";
-
 /// The pause between two lookups. It grows only while the result stays the same, and the client can do without a new
 /// address: one of this name works, or two others do. With a single other one, a failover would wait for a lookup.
 const MIN_PAUSE: Duration = Duration::from_millis(500);
@@ -84,7 +82,7 @@ impl Transport {
         let found = match found {
             Ok(found) => found,
             Err(error) => {
-                tracing::debug!(target: LOG, endpoint = %first.address(), %error, "the name cannot be looked up");
+                tracing::debug!(endpoint = %first.address(), %error, "the name cannot be looked up");
                 if !has_address {
                     first.target().set_location(Location::NotFound(error.to_string()));
                 }

@@ -11,8 +11,6 @@ use crate::transport::unary::retry::Call;
 use crate::transport::unary::retry_policy::CallKind;
 use crate::transport::wire::StatusRequest;
 
-const LOG: &str = "gocore_etcd_core::transport::server_version";
-
 /// The pause between two attempts to read the version.
 const MIN_PAUSE: Duration = Duration::from_secs(1);
 const MAX_PAUSE: Duration = Duration::from_secs(60);
@@ -42,14 +40,14 @@ impl Transport {
         let features = match version {
             Ok(version) => {
                 if let Some(problem) = known_server_problem(&version) {
-                    tracing::warn!(target: LOG, version, "this etcd {problem}; please update it");
+                    tracing::warn!(version, "this etcd {problem}; please update it");
                 }
                 Version::parse(&version).map_or(ServerFeatures::UNKNOWN, Version::features)
             }
             // etcd checks a permission for this request only since 3.4.42, 3.5.28 and 3.6.0.
             Err(error) if error.kind() == ErrorKind::PermissionDenied => ServerFeatures::ALL,
             Err(error) => {
-                tracing::debug!(target: LOG, %error, "etcd has not named its version");
+                tracing::debug!(%error, "etcd has not named its version");
                 if error.is_retryable() || error.kind() == ErrorKind::Unauthenticated {
                     return;
                 }

@@ -15,8 +15,6 @@ use crate::transport::http2::connection::Connection;
 use crate::transport::timing::{SILENCE_TIMEOUT, UNANSWERED_TOKEN_PAUSE};
 use crate::transport::token::Token;
 
-const LOG: &str = "gocore_etcd_core::transport::token_upkeep";
-
 impl Transport {
     /// Logs in at the random times that `token.rs` has planned, if the token is in use. Watches that exist need none.
     /// Renewals of leases do not log in when their JWT expires, so this does.
@@ -30,7 +28,7 @@ impl Transport {
             if (has_requests || router.picker.affinity.has_keep_alives())
                 && let Err(error) = self.refresh_token(version, Deadline::after(self.0.token_renewal_timeout)).await
             {
-                tracing::debug!(target: LOG, %error, "no new token could be obtained; the old one stays in use");
+                tracing::debug!(%error, "no new token could be obtained; the old one stays in use");
             }
             router.shared.tokens.plan_renewal_at_expiry(version);
         }
@@ -45,7 +43,7 @@ impl Transport {
             if let Some(seen) = seen
                 && let Err(error) = self.refresh_token(seen, Deadline::after(self.0.token_renewal_timeout)).await
             {
-                tracing::warn!(target: LOG, %error, "no new token could be obtained");
+                tracing::warn!(%error, "no new token could be obtained");
             }
         }
     }
@@ -102,9 +100,7 @@ impl Transport {
         match self.refresh_token(token.version, Deadline::NEVER).await {
             // etcd has reached the old token's index, so it answers.
             Ok(()) if tokens.current().raft_index() >= token.raft_index() => return,
-            Ok(()) => tracing::warn!(
-                target: LOG, "etcd was restored from a backup, or replaced; the user has logged in again"
-            ),
+            Ok(()) => tracing::warn!("etcd was restored from a backup, or replaced; the user has logged in again"),
             // Requests then fail with this error, and not with a timeout.
             Err(_) => tokens.log_out(token.version).await,
         }

@@ -12,8 +12,6 @@ use rustls::RootCertStore;
 use crate::base::sync::locked;
 use crate::base::time::SuspendAwareInstant;
 
-const LOG: &str = "gocore_etcd_core::client_config::tls::material";
-
 /// The least time between two reads that refused certificates cause.
 const MIN_READ_PAUSE: Duration = Duration::from_secs(5);
 
@@ -56,7 +54,7 @@ impl SystemAuthorities {
         if added == 0 {
             let why = format!("no certificates of authorities found in the system {}", causes.join("; "));
             if state.last_read.is_some() && !had_failed {
-                tracing::warn!(target: LOG, why, "the system's authorities cannot be read; the previous ones stay");
+                tracing::warn!(why, "the system's authorities cannot be read; the previous ones stay");
             }
             return state.last_read.clone().ok_or(why);
         }

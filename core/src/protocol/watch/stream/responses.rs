@@ -1,8 +1,8 @@
 //! Passes the responses of a stream to its watches.
 
+use super::Task;
 use super::requests::{Request, Requests};
 use super::watch_ids::WatchIds;
-use super::{LOG, Task};
 use crate::base::error::{Error, ErrorKind, Result};
 use crate::protocol::watch::cursor::Message;
 use crate::transport::TokenVersion;
@@ -42,7 +42,7 @@ impl Task {
         }
         self.failures = 0;
         if std::mem::take(&mut self.is_down) {
-            tracing::info!(target: LOG, watches = self.watches.len(), "watches resumed");
+            tracing::info!(watches = self.watches.len(), "watches resumed");
         }
         if let Some(id) = id {
             self.warned_of_unanswered_creations &= !response.created;

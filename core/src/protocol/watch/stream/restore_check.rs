@@ -9,8 +9,6 @@ use std::time::Duration;
 use crate::protocol::kv_client::{KvClient, Range};
 use crate::transport::wire::WatchResponse;
 
-const LOG: &str = "gocore_etcd_core::watch::stream::restore_check";
-
 const INTERVAL: Duration = Duration::from_secs(10);
 
 /// The highest revision that etcd has named on a stream.
@@ -31,7 +29,7 @@ impl RestoreCheck {
         let Some((kv_client, key)) = watched else { return false };
         let seen = self.0.load(Ordering::Relaxed);
         let read = Box::pin(kv_client.with_op("watch.check").store_revision(key)).await;
-        read.inspect_err(|error| tracing::debug!(target: LOG, %error, "the check for a restore failed"))
+        read.inspect_err(|error| tracing::debug!(%error, "the check for a restore failed"))
             .is_ok_and(|read| read.revision < seen)
     }
 }

@@ -15,8 +15,6 @@ use crate::transport::endpoints::traffic_class::TrafficClass;
 use crate::transport::http2::connection::Connection;
 use crate::transport::timing::SHARING_PAUSE;
 
-const LOG: &str = "gocore_etcd_core::transport::endpoint::sharing";
-
 #[derive(Default)]
 pub(super) struct Sharing {
     started: Notify,
@@ -57,7 +55,7 @@ impl Endpoint {
             Ok(()) => self.move_requests(&shared, &own),
             Err(error) => {
                 tracing::debug!(
-                    target: LOG, endpoint = %self, %error, "requests stay on the connection of the watches"
+                    endpoint = %self, %error, "requests stay on the connection of the watches"
                 );
                 pause.wait_until_passed().await;
             }
