@@ -122,7 +122,7 @@ impl Cluster {
             return Err(Error::invalid(OP, "revision", "must be above 0"));
         }
         let kv_client = self.kv_client.clone().with_op(OP);
-        match kv_client.call(&CompactionRequest { revision }, &[], CallKind::Repeatable).await {
+        match kv_client.call(&CompactionRequest { revision, physical: false }, &[], CallKind::Repeatable).await {
             Err(error) if error.kind() != ErrorKind::Compacted => Err(error),
             _ => Ok(()),
         }

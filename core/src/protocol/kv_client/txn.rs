@@ -9,7 +9,9 @@ pub use self::lock_guard::Guard;
 use super::range::check_end;
 use super::{KeyValue, Range, check_key, check_lease};
 use crate::base::error::Result;
-use crate::transport::wire::{self, CompareResult, CompareValue, Operation, PutRequest, RequestOp, TxnRequest};
+use crate::transport::wire::{
+    self, CompareResult, CompareTarget, CompareValue, Operation, PutRequest, RequestOp, TxnRequest,
+};
 
 /// The operator of a comparison.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -82,11 +84,18 @@ impl Compare {
             Cmp::Greater => CompareResult::Greater,
             Cmp::Less => CompareResult::Less,
         };
+        let target = match self.with {
+            CompareValue::Version(_) => CompareTarget::Version,
+            CompareValue::CreateRevision(_) => CompareTarget::Create,
+            CompareValue::ModRevision(_) => CompareTarget::Mod,
+            CompareValue::Value(_) => CompareTarget::Value,
+            CompareValue::Lease(_) => CompareTarget::Lease,
+        };
         wire::Compare {
             result: result as i32,
-            target: self.with.target() as i32,
+            target: target as i32,
             key: self.key,
-            with: Some(self.with),
+            target_union: Some(self.with),
             range_end: self.end,
         }
     }
@@ -160,12 +169,16 @@ impl Op {
 
     fn into_request(self) -> RequestOp {
         let operation = match self {
-            Op::Put { key, value, lease } => Operation::Put(PutRequest { key, value, lease, prev_kv: false }),
-            Op::PutWithPrev { key, value, lease } => Operation::Put(PutRequest { key, value, lease, prev_kv: true }),
-            Op::Get(range) => Operation::Range(range.to_get()),
-            Op::Delete(range) => Operation::DeleteRange(range.to_delete(false)),
-            Op::DeleteWithPrev(range) => Operation::DeleteRange(range.to_delete(true)),
-            Op::Txn(txn) => Operation::Txn(txn.into_request()),
+            Op::Put { key, value, lease } => {
+                Operation::RequestPut(PutRequest { key, value, lease, prev_kv: false, ..PutRequest::default() })
+            }
+            Op::PutWithPrev { key, value, lease } => {
+                Operation::RequestPut(PutRequest { key, value, lease, prev_kv: true, ..PutRequest::default() })
+            }
+            Op::Get(range) => Operation::RequestRange(range.to_get()),
+            Op::Delete(range) => Operation::RequestDeleteRange(range.to_delete(false)),
+            Op::DeleteWithPrev(range) => Operation::RequestDeleteRange(range.to_delete(true)),
+            Op::Txn(txn) => Operation::RequestTxn(txn.into_request()),
         };
         RequestOp { request: Some(operation) }
     }

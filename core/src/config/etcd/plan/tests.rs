@@ -52,11 +52,11 @@ impl Store {
         let succeeded = txn.compare.iter().all(|compare| self.holds(compare));
         for op in if succeeded { txn.success } else { txn.failure } {
             match op.request.unwrap() {
-                Operation::Put(put) => {
+                Operation::RequestPut(put) => {
                     touched.push((put.key.clone(), [put.key.as_slice(), &[0]].concat()));
                     self.keys.insert(put.key, (put.value, self.revision));
                 }
-                Operation::DeleteRange(delete) => {
+                Operation::RequestDeleteRange(delete) => {
                     let end = match delete.range_end.is_empty() {
                         true => [delete.key.as_slice(), &[0]].concat(),
                         false => delete.range_end,
@@ -64,8 +64,8 @@ impl Store {
                     self.keys.retain(|key, _| *key < delete.key || *key >= end);
                     touched.push((delete.key, end));
                 }
-                Operation::Txn(inner) => drop(self.execute(inner, touched)),
-                Operation::Range(_) => panic!("a save reads nothing"),
+                Operation::RequestTxn(inner) => drop(self.execute(inner, touched)),
+                Operation::RequestRange(_) => panic!("a save reads nothing"),
             }
         }
         succeeded
@@ -73,7 +73,7 @@ impl Store {
 
     fn holds(&self, compare: &wire::Compare) -> bool {
         assert_eq!(compare.target, CompareTarget::Mod as i32);
-        let Some(CompareValue::ModRevision(revision)) = compare.with else { panic!("{compare:?}") };
+        let Some(CompareValue::ModRevision(revision)) = compare.target_union else { panic!("{compare:?}") };
         let evaluate = |found: i64| match compare.result {
             result if result == CompareResult::Less as i32 => found < revision,
             result if result == CompareResult::Equal as i32 => found == revision,
@@ -120,7 +120,7 @@ fn check_width(txn: &TxnRequest, left: usize) {
     let width = txn.compare.len().max(txn.success.len()).max(txn.failure.len());
     assert!(width <= left, "{width} wide, {left} are left");
     for op in txn.success.iter().chain(&txn.failure) {
-        if let Some(Operation::Txn(inner)) = &op.request {
+        if let Some(Operation::RequestTxn(inner)) = &op.request {
             check_width(inner, left - width);
         }
     }
@@ -245,7 +245,7 @@ proptest! {
 /// The largest width of the nested transactions.
 fn nested_width(txn: &TxnRequest) -> usize {
     let inner = txn.success.iter().filter_map(|op| match &op.request {
-        Some(Operation::Txn(inner)) => Some(inner.success.len() + nested_width(inner)),
+        Some(Operation::RequestTxn(inner)) => Some(inner.success.len() + nested_width(inner)),
         _ => None,
     });
     inner.max().unwrap_or(0)
@@ -253,7 +253,7 @@ fn nested_width(txn: &TxnRequest) -> usize {
 
 fn count_operations(txn: &TxnRequest) -> usize {
     let count = |op: &wire::RequestOp| match &op.request {
-        Some(Operation::Txn(inner)) => count_operations(inner),
+        Some(Operation::RequestTxn(inner)) => count_operations(inner),
         _ => 1,
     };
     txn.success.iter().map(count).sum()
@@ -263,8 +263,8 @@ fn count_operations(txn: &TxnRequest) -> usize {
 fn writes(txn: Txn) -> BTreeSet<String> {
     let name = |key: Vec<u8>| String::from_utf8(key).unwrap()[PREFIX.len()..].to_owned();
     let write = |op: wire::RequestOp| match op.request.unwrap() {
-        Operation::Put(put) => format!("put {}", name(put.key)),
-        Operation::DeleteRange(delete) => format!("delete {}", name(delete.key)),
+        Operation::RequestPut(put) => format!("put {}", name(put.key)),
+        Operation::RequestDeleteRange(delete) => format!("delete {}", name(delete.key)),
         other => panic!("{other:?}"),
     };
     txn.into_request().success.into_iter().map(write).collect()

@@ -1,32 +1,12 @@
-//! The messages for cluster administration, and the already encoded messages of raw calls.
+//! The already encoded messages of raw calls.
 
 use std::fmt;
 
 use bytes::{Buf, BufMut};
-use etcd_client::proto::{PbCompactionResponse, PbLeaseLeasesResponse};
 use prost::encoding::{DecodeContext, WireType, skip_field};
 use prost::{DecodeError, Message};
 
 use super::{Method, Request};
-
-#[derive(Clone, PartialEq, Message)]
-pub(crate) struct CompactionRequest {
-    #[prost(int64, tag = "1")]
-    pub(crate) revision: i64,
-}
-
-impl Request for CompactionRequest {
-    const METHOD: Method = Method::new("/etcdserverpb.KV/Compact");
-    type Response = PbCompactionResponse;
-}
-
-#[derive(Clone, PartialEq, Message)]
-pub(crate) struct LeaseLeasesRequest {}
-
-impl Request for LeaseLeasesRequest {
-    const METHOD: Method = Method::with_large_response("/etcdserverpb.Lease/LeaseLeases");
-    type Response = PbLeaseLeasesResponse;
-}
 
 macro_rules! paths {
     ($($service:literal: $($method:ident)*;)*) => { &[$($(concat!("/", $service, "/", stringify!($method))),*),*] };
