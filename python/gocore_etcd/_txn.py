@@ -15,8 +15,8 @@ if TYPE_CHECKING:
     from ._internal.lease.calls import LeaseBase
     from ._internal.shared.log import SingleWarning
 
-Order: TypeAlias = Literal["key", "oldest", "newest", "create_revision", "mod_revision", "version", "value"]
-"""The order of the keys in a response: by a field of :class:`KeyValue`, or by creation, oldest or newest first."""
+Order: TypeAlias = Literal["key", "create_revision", "mod_revision", "version", "value"]
+"""The order of the keys in a response: by a field of :class:`KeyValue`."""
 
 Cmp: TypeAlias = Literal["==", "!=", ">", "<"]
 """The operator of a comparison."""
@@ -114,8 +114,7 @@ class Range:
     also works while the cluster has no quorum, and the response may be older than the last write.
 
     ``order``: sorts by ``"key"``, ``"create_revision"``, ``"mod_revision"``, ``"version"`` or ``"value"``, ascending
-    unless ``descending`` is set; or by creation with the ``"oldest"`` or the ``"newest"`` first. Keys that are equal in
-    that field come in any order. ``limit`` applies after sorting.
+    unless ``descending`` is set. Keys that are equal in that field come in any order. ``limit`` applies after sorting.
 
     ``created_since``, ``created_until``: only keys created at or after, or at or before this revision, 0 for all.
     ``modified_since``, ``modified_until``: the same for their last change. ``limit`` and pages apply to the keys that

@@ -43,22 +43,18 @@ pub(crate) struct RangeArgument {
 
 impl RangeArgument {
     pub(crate) fn into_range(self, op: &'static str) -> Result<Range> {
-        let (field, descending) = match &*self.order {
-            "key" => (SortBy::Key, self.descending),
-            "create_revision" => (SortBy::CreateRevision, self.descending),
-            "mod_revision" => (SortBy::ModRevision, self.descending),
-            "version" => (SortBy::Version, self.descending),
-            "value" => (SortBy::Value, self.descending),
-            order @ ("oldest" | "newest") if self.descending => {
-                return Err(invalid(op, "descending", format!("cannot be used with the order {order:?}")));
-            }
-            order @ ("oldest" | "newest") => (SortBy::CreateRevision, order == "newest"),
+        let field = match &*self.order {
+            "key" => SortBy::Key,
+            "create_revision" => SortBy::CreateRevision,
+            "mod_revision" => SortBy::ModRevision,
+            "version" => SortBy::Version,
+            "value" => SortBy::Value,
             other => return Err(invalid(op, "order", format!("there is no order {other:?}"))),
         };
         let range = Range::between(self.first.to_vec(), self.end.to_vec()).limit(self.limit).at_revision(self.revision);
         let range = range.created_since(self.created_since).created_until(self.created_until);
         let range = range.modified_since(self.modified_since).modified_until(self.modified_until);
-        let range = if descending { range.sort_by_descending(field) } else { range.sort_by(field) };
+        let range = if self.descending { range.sort_by_descending(field) } else { range.sort_by(field) };
         let range = if self.serializable { range.serializable() } else { range };
         let range = if self.keys_only { range.keys_only() } else { range };
         Ok(if self.count_only { range.count_only() } else { range })

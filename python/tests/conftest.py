@@ -217,7 +217,7 @@ def delete_owner_key(client):
     """Delete the key of a lock or leadership, as an operator could. The owner must notice that."""
 
     def delete_owner_key(held):
-        (owner,) = client.kv.list(gocore_etcd.Range.prefix(held.key + "/", order="oldest", limit=1)).kvs
+        (owner,) = client.kv.list(gocore_etcd.Range.prefix(held.key + "/", order="create_revision", limit=1)).kvs
         assert owner.create_revision == held.token
         client.kv.delete(owner.key)
 

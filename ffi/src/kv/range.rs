@@ -5,7 +5,7 @@
 use std::ffi::c_void;
 
 use gocore_etcd_core::bridge::range_starting_at;
-use gocore_etcd_core::{Order, Range, Result, SortBy, WatchOptions};
+use gocore_etcd_core::{Range, Result, SortBy, WatchOptions};
 
 use crate::common::args::{VersionedStruct, bytes, enum_value, flag, invalid_argument, must_be_zero, versioned_struct};
 
@@ -32,17 +32,17 @@ pub const GOCORE_ETCD_ORDER_OLDEST_CREATED: i32 = 1;
 pub const GOCORE_ETCD_ORDER_NEWEST_CREATED: i32 = 2;
 /// By key, descending.
 pub const GOCORE_ETCD_ORDER_KEY_DESCENDING: i32 = 3;
-/// By the revision of the last change, ascending. Since 0.4.
+/// By the revision of the last change, ascending.
 pub const GOCORE_ETCD_ORDER_MOD_REVISION: i32 = 4;
-/// By the revision of the last change, descending. Since 0.4.
+/// By the revision of the last change, descending.
 pub const GOCORE_ETCD_ORDER_MOD_REVISION_DESCENDING: i32 = 5;
-/// By how often the key was put since its creation, ascending. Since 0.4.
+/// By how often the key was put since its creation, ascending.
 pub const GOCORE_ETCD_ORDER_VERSION: i32 = 6;
-/// By how often the key was put since its creation, descending. Since 0.4.
+/// By how often the key was put since its creation, descending.
 pub const GOCORE_ETCD_ORDER_VERSION_DESCENDING: i32 = 7;
-/// By value, byte by byte, ascending. Since 0.4.
+/// By value, byte by byte, ascending.
 pub const GOCORE_ETCD_ORDER_VALUE: i32 = 8;
-/// By value, byte by byte, descending. Since 0.4.
+/// By value, byte by byte, descending.
 pub const GOCORE_ETCD_ORDER_VALUE_DESCENDING: i32 = 9;
 
 /// Selects a range together with a `key`, and how it is read. NULL, or zero in every field, selects this one key as it
@@ -90,15 +90,15 @@ pub struct gocore_etcd_range_options {
     pub no_delete: i32,
     /// Only keys created at or after this revision; 0 is all. `limit` and pages apply to the keys that remain. The
     /// count of the listing includes the others too, so this and the next two fields cannot be used with
-    /// GOCORE_ETCD_CONTENT_COUNT. For reading. Since 0.4.
+    /// GOCORE_ETCD_CONTENT_COUNT. For reading.
     pub min_create_revision: i64,
-    /// Only keys whose last change was at or after this revision; 0 is all. For reading. Since 0.4.
+    /// Only keys whose last change was at or after this revision; 0 is all. For reading.
     pub min_mod_revision: i64,
-    /// Only keys whose last change was at or before this revision; 0 is all. For reading. Since 0.4.
+    /// Only keys whose last change was at or before this revision; 0 is all. For reading.
     pub max_mod_revision: i64,
-    /// 1: nothing is coalesced, and no snapshot replaces changes; see gocore_etcd_kv_watch. For watching. Since 0.4.
+    /// 1: nothing is coalesced, and no snapshot replaces changes; see gocore_etcd_kv_watch. For watching.
     pub lossless: i32,
-    /// 1: starts from now, without a snapshot; see gocore_etcd_kv_watch. For watching. Since 0.4.
+    /// 1: starts from now, without a snapshot; see gocore_etcd_kv_watch. For watching.
     pub no_snapshot: i32,
 }
 
@@ -196,8 +196,8 @@ fn build_range(
     };
     let orders = [
         (GOCORE_ETCD_ORDER_KEY, (|range| range) as ApplyOption),
-        (GOCORE_ETCD_ORDER_OLDEST_CREATED, |range| range.order(Order::OldestCreated)),
-        (GOCORE_ETCD_ORDER_NEWEST_CREATED, |range| range.order(Order::NewestCreated)),
+        (GOCORE_ETCD_ORDER_OLDEST_CREATED, |range| range.sort_by(SortBy::CreateRevision)),
+        (GOCORE_ETCD_ORDER_NEWEST_CREATED, |range| range.sort_by_descending(SortBy::CreateRevision)),
         (GOCORE_ETCD_ORDER_KEY_DESCENDING, Range::descending),
         (GOCORE_ETCD_ORDER_MOD_REVISION, |range| range.sort_by(SortBy::ModRevision)),
         (GOCORE_ETCD_ORDER_MOD_REVISION_DESCENDING, |range| range.sort_by_descending(SortBy::ModRevision)),

@@ -65,7 +65,7 @@ def test_a_range_is_read_with_a_limit_an_order_and_a_revision(client):
         revision = kv.put(client.key("r", str(number)), b"%d" % number)
     everything = Range.prefix(client.key("r") + "/")
     assert [each.value for each in kv.list(everything).kvs] == [b"0", b"1", b"2"]
-    part = kv.list(Range.prefix(client.key("r") + "/", limit=2, order="oldest", keys_only=True))
+    part = kv.list(Range.prefix(client.key("r") + "/", limit=2, order="create_revision", keys_only=True))
     assert [each.key[-1:] for each in part.kvs] == [b"2", b"0"]
     assert (part.count, part.more, part.kvs[0].value) == (3, True, b"")
     assert kv.list(Range.prefix(client.key("r"), count_only=True)).count == 3
@@ -112,7 +112,6 @@ def nested_txn(depth):
         (InvalidArgumentError, "end", lambda kv: kv.list(Range.between("b", "a"))),
         (InvalidArgumentError, "limit", lambda _: Range.prefix("a", limit=-1)),
         (InvalidArgumentError, "order", lambda kv: kv.list(Range.prefix("a", order="random"))),
-        (InvalidArgumentError, "descending: ", lambda kv: kv.list(Range.prefix("a", order="newest", descending=True))),
         (TypeError, r"Range\.prefix", lambda kv: kv.list("/a")),
         (TypeError, "limit must be int, not str", lambda _: Range.prefix("/a", limit="5")),
         (TypeError, "revision must be int, not str", lambda _: Range.prefix("/a", revision="5")),
@@ -276,7 +275,7 @@ def test_the_count_of_a_later_page_counts_from_that_page_on(client, jobs):
 def test_next_page_refuses_an_unsupported_order_or_a_page_of_another_range(client, jobs):
     first = client.kv.list(dataclasses.replace(jobs, limit=1))
     for selected, argument in [
-        (dataclasses.replace(jobs, order="oldest"), "order"),
+        (dataclasses.replace(jobs, order="create_revision"), "order"),
         (Range.prefix("/other"), "page"),
         (Range.key("/other"), "page"),
     ]:

@@ -36,7 +36,7 @@ def release(held):
 
 
 def contenders(client, held):
-    return client.kv.list(Range.prefix(held.key + "/", order="oldest")).kvs
+    return client.kv.list(Range.prefix(held.key + "/", order="create_revision")).kvs
 
 
 @each_api_and_kind

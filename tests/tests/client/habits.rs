@@ -35,7 +35,7 @@ fn the_public_types_are_send_sync_and_debug() {
         RegistrationState, Instances, Problem, ServiceView, ViewChanges, ViewOptions, ServiceCall, ServiceEvent,
         ServiceEventKind, ServiceWatch, Candidacy, CandidacyState, Leader, Leadership, Observation,
         Change, KeyValue, Kv, KvWatch, Listing, PutOptions, PutResult, WatchOptions, WatchUpdate, KvView,
-        KvViewChanges, Publication, PublishOptions, Cmp, Compare, Guard, Op, OpResult, Order, Range, SortBy, Txn,
+        KvViewChanges, Publication, PublishOptions, Cmp, Compare, Guard, Op, OpResult, Range, SortBy, Txn,
         TxnResult, Lease, LeaseInfo, Leases, Job, JobState, OnceOptions, Run, Lock, LockOptions, Contender,
         ContenderKind, LossReason,
     ];

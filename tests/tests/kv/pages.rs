@@ -1,6 +1,6 @@
 //! Reading a range in pages, and in descending order.
 
-use gocore_etcd_core::{Client, ErrorKind, Listing, Order, Range};
+use gocore_etcd_core::{Client, ErrorKind, Listing, Range, SortBy};
 
 use crate::fixtures::{expect_error, key_names, put_keys, server_and_client};
 
@@ -60,8 +60,8 @@ async fn next_page_refuses_a_range_sorted_by_creation_and_a_page_of_another_rang
     let (_server, client) = server_and_client().await;
     put_keys(&client, &["/a", "/b", "/c"]).await;
     let range = Range::prefix("/").limit(1);
-    for order in [Order::OldestCreated, Order::NewestCreated] {
-        let sorted = range.clone().descending().order(order);
+    for sort in [Range::sort_by, Range::sort_by_descending] {
+        let sorted = sort(range.clone().descending(), SortBy::CreateRevision);
         let page = client.kv().list(sorted.clone()).await.expect("list");
         let error = expect_error(ErrorKind::InvalidArgument, sorted.next_page(&page));
         assert!(error.to_string().contains("order: "), "{error}");
@@ -80,7 +80,7 @@ async fn the_last_order_that_is_set_counts() {
     let range = || Range::prefix("/");
     let list = async |range| client.kv().list(range).await.expect("list");
     assert_eq!(key_names(&list(range().descending()).await), ["/c", "/b", "/a"]);
-    assert_eq!(key_names(&list(range().order(Order::OldestCreated).descending().limit(2)).await), ["/c", "/b"]);
-    assert_eq!(key_names(&list(range().descending().order(Order::OldestCreated)).await), ["/b", "/a", "/c"]);
-    assert_eq!(key_names(&list(range().descending().order(Order::Key)).await), ["/a", "/b", "/c"]);
+    assert_eq!(key_names(&list(range().sort_by(SortBy::CreateRevision).descending().limit(2)).await), ["/c", "/b"]);
+    assert_eq!(key_names(&list(range().descending().sort_by(SortBy::CreateRevision)).await), ["/b", "/a", "/c"]);
+    assert_eq!(key_names(&list(range().descending().sort_by(SortBy::Key)).await), ["/a", "/b", "/c"]);
 }

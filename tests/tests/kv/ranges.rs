@@ -1,6 +1,6 @@
 //! Reading ranges: prefix, limits, counts, order, old revisions.
 
-use gocore_etcd_core::{ErrorKind, Order, Range};
+use gocore_etcd_core::{ErrorKind, Range, SortBy};
 
 use crate::fixtures::{expect_error, key_names, put_keys, server_and_client};
 
@@ -56,13 +56,13 @@ async fn an_order_by_creation_and_a_limit_find_the_oldest_and_the_newest() {
     let revisions = put_keys(&client, &["/c", "/a", "/b"]).await;
     let kv = client.kv();
     kv.put("/c", "changed").await.expect("a change is no creation");
-    let oldest = kv.list(Range::prefix("/").order(Order::OldestCreated)).await.expect("list");
+    let oldest = kv.list(Range::prefix("/").sort_by(SortBy::CreateRevision)).await.expect("list");
     assert_eq!(key_names(&oldest), ["/c", "/a", "/b"]);
-    let newest = kv.list(Range::prefix("/").order(Order::NewestCreated).limit(1)).await.expect("list");
+    let newest = kv.list(Range::prefix("/").sort_by_descending(SortBy::CreateRevision).limit(1)).await.expect("list");
     assert_eq!((key_names(&newest), newest.more, newest.count), (vec!["/b"], true, 3));
     let until = kv.list(Range::prefix("/").created_until(revisions[1])).await.expect("list");
     assert_eq!(key_names(&until), ["/a", "/c"]);
-    let before = Range::prefix("/").created_until(revisions[1]).order(Order::NewestCreated).limit(1);
+    let before = Range::prefix("/").created_until(revisions[1]).sort_by_descending(SortBy::CreateRevision).limit(1);
     assert_eq!(key_names(&kv.list(before).await.expect("list")), ["/a"], "the predecessor of a contender is found so");
 }
 

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use gocore_etcd_core::{Order, Range};
+use gocore_etcd_core::{Range, SortBy};
 use gocore_etcd_tests::Server;
 use tokio::time::timeout;
 
@@ -40,7 +40,7 @@ async fn contenders_acquire_in_order_of_arrival_with_increasing_fencing_tokens_a
             owned.release().await.expect("release");
             owned = acquisition_result(waiter).await.unwrap_or_else(|error| panic!("turn {turn}: {error}"));
             assert!(owned.is_held() && owned.token() > before, "turn {turn}");
-            let oldest = Range::prefix(kind.queue_prefix("k")).order(Order::OldestCreated).limit(1);
+            let oldest = Range::prefix(kind.queue_prefix("k")).sort_by(SortBy::CreateRevision).limit(1);
             let oldest = clients[0].kv().list(oldest).await.expect("list").kvs;
             assert_eq!(
                 oldest[0].create_revision,

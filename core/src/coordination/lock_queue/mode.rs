@@ -7,7 +7,7 @@ use std::cmp::Reverse;
 
 use crate::base::error::{Error, Result};
 use crate::base::keyspace::{SHARED_LOCK_MARKER, direct_child_name, prefix_end};
-use crate::protocol::kv_client::{KeyValue, Order, Range};
+use crate::protocol::kv_client::{KeyValue, Range, SortBy};
 
 /// How a contender shares the lock.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -63,8 +63,9 @@ impl LockMode {
     /// contain keys of nested names (`jobs/1` below `jobs`). They select keys that were created at or before `until`; 0
     /// selects all.
     pub(super) fn predecessor_ranges(self, queue: &str, until: i64) -> Vec<Range> {
-        let newest =
-            |range: Range, count| range.order(Order::NewestCreated).created_until(until).limit(count).keys_only();
+        let newest = |range: Range, count| {
+            range.sort_by_descending(SortBy::CreateRevision).created_until(until).limit(count).keys_only()
+        };
         match self {
             Self::Exclusive => vec![newest(Range::prefix(queue), 1)],
             Self::Limited(limit) => vec![newest(Range::prefix(queue), limit)],

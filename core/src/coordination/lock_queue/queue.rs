@@ -5,12 +5,12 @@
 use super::LockMode;
 use crate::base::error::Result;
 use crate::base::keyspace::direct_child_name;
-use crate::protocol::kv_client::{KeyValue, KvClient, Op, OpResult, Order, Range, Txn};
+use crate::protocol::kv_client::{KeyValue, KvClient, Op, OpResult, Range, SortBy, Txn};
 use crate::transport::CallKind;
 
 /// The first contender, with its value.
 pub(super) async fn first_contender(kv_client: &KvClient, queue: &str) -> Result<Option<KeyValue>> {
-    let mut found = kv_client.list(Range::prefix(queue).order(Order::OldestCreated).limit(1)).await?;
+    let mut found = kv_client.list(Range::prefix(queue).sort_by(SortBy::CreateRevision).limit(1)).await?;
     let revision = found.revision;
     match found.kvs.pop() {
         Some(kv) if !is_contender(queue, &kv) => {
