@@ -4,8 +4,6 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
-from ._internal.shared.pickling import with_added_fields
-
 
 @dataclass(frozen=True, slots=True)
 class Member:
@@ -23,7 +21,6 @@ class Member:
     """Whether it is a learner, which does not vote."""
 
 
-@with_added_fields
 @dataclass(frozen=True, slots=True)
 class MemberStatus:
     """The status of a member, as the member itself reports it."""

@@ -8,7 +8,6 @@ from typing import TYPE_CHECKING, Any, Literal, TypeAlias, TypedDict, TypeVar, U
 
 from ._errors import invalid
 from ._internal.shared.arguments import Key, Value, key_bytes, lease_id, value_bytes
-from ._internal.shared.pickling import with_added_fields
 from ._native import Guard, KeyValue
 
 if TYPE_CHECKING:
@@ -103,7 +102,6 @@ def _prefix_end(prefix: bytes) -> bytes:
     return trimmed[:-1] + bytes([trimmed[-1] + 1]) if trimmed else b"\0"
 
 
-@with_added_fields
 @dataclass(frozen=True, slots=True)
 class Range:
     """Which keys to read or delete, and how to read them. Created by :meth:`key`, :meth:`prefix` or :meth:`between`.

@@ -95,7 +95,3 @@ def iterate_or_subscribe(
 def subscribe(events: Events[E], handler: Callable[[E], object]) -> Subscription:
     """Call the handler with each event on a daemon thread."""
     return Subscription(events, handler, THREAD_RUNNER).begin()
-
-
-# The name of `iterate_or_subscribe` in version 0.2.
-deliver = iterate_or_subscribe

@@ -88,7 +88,3 @@ def iterate_or_subscribe(
 def subscribe(events: Events[E], handler: Callable[[E], object]) -> Subscription:
     """Call the handler with each event in the running loop."""
     return Subscription(events, handler, EVENT_LOOP_RUNNER).begin()
-
-
-# The name of `iterate_or_subscribe` in version 0.2.
-deliver = iterate_or_subscribe

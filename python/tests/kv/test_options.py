@@ -1,10 +1,8 @@
 """Sorted and filtered ranges, previous values in transactions, the revision of a delete, and chosen ids of leases."""
 
-import dataclasses
-
 import pytest
 
-from gocore_etcd import AlreadyExistsError, InvalidArgumentError, Listing, Member, MemberStatus, Op, Range
+from gocore_etcd import AlreadyExistsError, InvalidArgumentError, Listing, Op, Range
 from support.async_adapter import each_api
 
 
@@ -64,12 +62,3 @@ def test_a_lease_gets_the_chosen_id_unless_that_is_taken(client):
             client.leases.grant(60, id=wrong)
     with pytest.raises(TypeError, match="id must be int"):
         client.leases.grant(60, id="7")
-
-
-def test_a_value_that_was_pickled_before_it_had_its_last_fields_gets_their_defaults():
-    status = MemberStatus(Member(1, "a", [], [], is_learner=False), None, "3.6.5", False, 1, 2, 3, 4, [])
-    for value, fields_in_0_3 in [(Range.prefix("/a", limit=2, serializable=True), 10), (status, 9)]:
-        # These are the steps of `pickle.loads`.
-        loaded = object.__new__(type(value))
-        loaded.__setstate__([getattr(value, field.name) for field in dataclasses.fields(value)[:fields_in_0_3]])
-        assert loaded == value

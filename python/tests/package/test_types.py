@@ -34,7 +34,7 @@ PICKLED_CLASSES_BY_MODULE = {
     "_registry": "Descriptor RegistrationState",
     "_txn": "Compare Listing Op Range TxnResult",
 }
-"""The private modules whose names are in the pickled values of versions 0.1 and 0.2."""
+"""The private modules whose names are in the pickled values of 0.15.0."""
 
 
 @pytest.mark.parametrize("module", PICKLED_CLASSES_BY_MODULE)
