@@ -62,7 +62,7 @@ impl Drop for gocore_etcd_client {
 ///
 /// Ownership: the caller frees `*client` and `*err`; `config` is only read during the call. Threads: any; blocks.
 /// Errors: those of any request. INVALID_ARGUMENT names everything that is wrong with `config`, and UNAVAILABLE the
-/// last cause. UNSUPPORTED if `config` uses an option that this version of the library does not have. Since 0.1.
+/// last cause. UNSUPPORTED if `config` uses an option that this version of the library does not have.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_client_connect(
     config: *const gocore_etcd_client_config,
@@ -88,7 +88,7 @@ pub extern "C" fn gocore_etcd_client_connect(
 
 /// Where this client stores locks, elections, services and configurations. It is not added to your own keys.
 ///
-/// Ownership: a string that lives as long as `client`; NULL if `client` is NULL. Threads: any. Errors: none. Since 0.1.
+/// Ownership: a string that lives as long as `client`; NULL if `client` is NULL. Threads: any. Errors: none.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_client_prefix(client: *const gocore_etcd_client) -> *const c_char {
     read_handle_or(client, std::ptr::null(), |client| client.prefix.as_ptr())
@@ -97,7 +97,7 @@ pub extern "C" fn gocore_etcd_client_prefix(client: *const gocore_etcd_client) -
 /// Builds a key below the prefix from `parts`. Slashes around each part are trimmed, and empty parts are skipped.
 ///
 /// Ownership: the caller frees `*key` with gocore_etcd_string_free, and `*err`. Threads: any; never waits. Errors:
-/// INVALID_ARGUMENT. Since 0.1.
+/// INVALID_ARGUMENT.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_client_key(
     client: *const gocore_etcd_client,
@@ -118,7 +118,7 @@ pub extern "C" fn gocore_etcd_client_key(
 /// itself. For use with GOCORE_ETCD_SCOPE_PREFIX. It ends with a slash, so that `user/1` does not cover `user/10`.
 ///
 /// Ownership: the caller frees `*prefix` with gocore_etcd_string_free, and `*err`. Threads: any; never waits. Errors:
-/// INVALID_ARGUMENT. Since 0.2.
+/// INVALID_ARGUMENT.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_client_below(
     client: *const gocore_etcd_client,
@@ -138,7 +138,7 @@ pub extern "C" fn gocore_etcd_client_below(
 /// Whether the client is connected to etcd, as `connected` of gocore_etcd_client_status_json. Sends no request.
 ///
 /// Ownership: borrows `client`; returns false if it is NULL. Threads: any; never waits. Errors: none; false in a forked
-/// child. Since 0.3.
+/// child.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_client_is_connected(client: *const gocore_etcd_client) -> bool {
     read_with_signals_blocked_or(client, false, |client| {
@@ -154,7 +154,7 @@ pub extern "C" fn gocore_etcd_client_is_connected(client: *const gocore_etcd_cli
 /// An endpoint that is not in use keeps its last known state. See "Failure detection times" in docs/monitoring.md.
 ///
 /// Ownership: the caller frees `*json` with gocore_etcd_string_free, and `*err`. Threads: any; never waits. Errors:
-/// INVALID_ARGUMENT. Since 0.2.
+/// INVALID_ARGUMENT.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_client_status_json(
     client: *const gocore_etcd_client,
@@ -174,7 +174,7 @@ pub extern "C" fn gocore_etcd_client_status_json(
 /// no request. See "Metrics" in docs/monitoring.md.
 ///
 /// Ownership: the caller frees `*text` with gocore_etcd_string_free, and `*err`. Threads: any; never waits. Errors:
-/// INVALID_ARGUMENT. Since 0.2.
+/// INVALID_ARGUMENT.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_client_metrics(
     client: *const gocore_etcd_client,
@@ -195,7 +195,7 @@ pub extern "C" fn gocore_etcd_client_metrics(
 /// docs/connecting.md.
 ///
 /// Ownership: `password` is copied; the caller frees `*err`. Threads: any; never waits. Errors: INVALID_ARGUMENT;
-/// UNAUTHENTICATED if the client has no user; CLOSED. Since 0.3.
+/// UNAUTHENTICATED if the client has no user; CLOSED.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_client_set_password(
     client: *const gocore_etcd_client,
@@ -244,7 +244,7 @@ fn key_from_parts(
 /// Ownership: borrows `client`, which must still be freed; the caller frees `*err`. Threads: any; blocks. Errors:
 /// INVALID_ARGUMENT; DEADLINE_EXCEEDED if not everything could be released in time, or if a callback still runs. In the
 /// first case this has still waited for the callbacks, releasing continues in the background, and what is not
-/// released ends with its TTL. Since 0.1.
+/// released ends with its TTL.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_client_close(
     client: *mut gocore_etcd_client,
@@ -262,7 +262,7 @@ pub extern "C" fn gocore_etcd_client_close(
 /// Frees a client. Objects that were made with it keep it alive; when the last of them is freed, it closes in the
 /// background. NULL is allowed.
 ///
-/// Ownership: takes `client`. Threads: any; never waits. Errors: none. Since 0.1.
+/// Ownership: takes `client`. Threads: any; never waits. Errors: none.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_client_free(client: *mut gocore_etcd_client) {
     out::free_with_signals_blocked(client);
@@ -270,7 +270,7 @@ pub extern "C" fn gocore_etcd_client_free(client: *mut gocore_etcd_client) {
 
 /// Frees a string that a function of this library returned to the caller. NULL is allowed.
 ///
-/// Ownership: takes `text`. Threads: any. Errors: none. Since 0.1.
+/// Ownership: takes `text`. Threads: any. Errors: none.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_string_free(text: *mut c_char) {
     out::free_string(text);

@@ -75,7 +75,7 @@ fn compact(op: &'static str, client: &ClientShared, revision: i64, timeout_ms: i
 ///
 /// `timeout_ms`: 0 is the client's request timeout. Cost: one request, no proposal.
 ///
-/// Ownership: the caller frees `*listing` and `*err`. Threads: any; blocks. Errors: those of any request. Since 0.3.
+/// Ownership: the caller frees `*listing` and `*err`. Threads: any; blocks. Errors: those of any request.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_cluster_members(
     client: *mut gocore_etcd_client,
@@ -101,7 +101,7 @@ pub extern "C" fn gocore_etcd_cluster_members(
 ///
 /// Ownership: the callback owns its result and error; `user_data` is freed by `user_free` after the callback, or before
 /// this returns an error; the caller frees `*err`. Threads: any; never waits. Errors: those of
-/// gocore_etcd_kv_get_async. Since 0.3.
+/// gocore_etcd_kv_get_async.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_cluster_members_async(
     client: *mut gocore_etcd_client,
@@ -127,7 +127,7 @@ pub extern "C" fn gocore_etcd_cluster_members_async(
 /// `timeout_ms`: 0 is the client's request timeout. Cost: one request, and one on a new connection for each of these
 /// addresses; no proposal.
 ///
-/// Ownership: the caller frees `*listing` and `*err`. Threads: any; blocks. Errors: those of any request. Since 0.3.
+/// Ownership: the caller frees `*listing` and `*err`. Threads: any; blocks. Errors: those of any request.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_cluster_status(
     client: *mut gocore_etcd_client,
@@ -153,7 +153,7 @@ pub extern "C" fn gocore_etcd_cluster_status(
 ///
 /// Ownership: the callback owns its result and error; `user_data` is freed by `user_free` after the callback, or before
 /// this returns an error; the caller frees `*err`. Threads: any; never waits. Errors: those of
-/// gocore_etcd_kv_get_async. Since 0.3.
+/// gocore_etcd_kv_get_async.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_cluster_status_async(
     client: *mut gocore_etcd_client,
@@ -175,7 +175,7 @@ pub extern "C" fn gocore_etcd_cluster_status_async(
 /// `timeout_ms`: 0 is the client's request timeout. Cost: one request, no proposal.
 ///
 /// Ownership: the caller frees `*err`. Threads: any; blocks. Errors: those of any request; PERMISSION_DENIED if the
-/// user may not read below the client's prefix. Since 0.3.
+/// user may not read below the client's prefix.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_cluster_revision(
     client: *mut gocore_etcd_client,
@@ -204,7 +204,7 @@ pub extern "C" fn gocore_etcd_cluster_revision(
 ///
 /// Ownership: the callback owns its result and error; `user_data` is freed by `user_free` after the callback, or before
 /// this returns an error; the caller frees `*err`. Threads: any; never waits. Errors: those of
-/// gocore_etcd_kv_get_async. Since 0.3.
+/// gocore_etcd_kv_get_async.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_cluster_revision_async(
     client: *mut gocore_etcd_client,
@@ -227,7 +227,7 @@ pub extern "C" fn gocore_etcd_cluster_revision_async(
 /// `timeout_ms`: 0 is the client's request timeout. Cost: one request, one proposal.
 ///
 /// Ownership: the caller frees `*err`. Threads: any; blocks. Errors: those of any request; INVALID_ARGUMENT if
-/// `revision` is not above 0 or was not reached yet. Since 0.3.
+/// `revision` is not above 0 or was not reached yet.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_cluster_compact(
     client: *mut gocore_etcd_client,
@@ -252,7 +252,7 @@ pub extern "C" fn gocore_etcd_cluster_compact(
 ///
 /// Ownership: the callback owns its result and error; `user_data` is freed by `user_free` after the callback, or before
 /// this returns an error; the caller frees `*err`. Threads: any; never waits. Errors: those of
-/// gocore_etcd_kv_get_async. Since 0.3.
+/// gocore_etcd_kv_get_async.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_cluster_compact_async(
     client: *mut gocore_etcd_client,

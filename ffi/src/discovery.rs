@@ -40,7 +40,7 @@ use crate::discovery::listing::{gocore_etcd_instance_listing, gocore_etcd_servic
 /// `timeout_ms`: 0 is the default. Each request takes at most the client's request timeout. Cost: one request for every
 /// 1,000 entries, no proposal.
 ///
-/// Ownership: the caller frees `*instances` and `*err`. Threads: any; blocks. Errors: those of any request. Since 0.2.
+/// Ownership: the caller frees `*instances` and `*err`. Threads: any; blocks. Errors: those of any request.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_discovery_discover(
     client: *mut gocore_etcd_client,
@@ -80,7 +80,7 @@ pub type gocore_etcd_instances_callback = Option<
 /// Ownership: the callback owns its instances and error; `user_data` is freed by `user_free` after the callback, or
 /// before this returns an error; the caller frees `*err`. Threads: any; never waits. Errors: INVALID_ARGUMENT; CLOSED
 /// if the client is already closed; RESOURCE_EXHAUSTED if the system provides no thread. After an error the callback
-/// never runs. Since 0.2.
+/// never runs.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_discovery_discover_async(
     client: *mut gocore_etcd_client,
@@ -115,7 +115,7 @@ pub extern "C" fn gocore_etcd_discovery_discover_async(
 /// `timeout_ms`: 0 is the default. Each request takes at most the client's request timeout. Cost: one request for every
 /// 1,000 entries, no proposal.
 ///
-/// Ownership: the caller frees `*services` and `*err`. Threads: any; blocks. Errors: those of any request. Since 0.2.
+/// Ownership: the caller frees `*services` and `*err`. Threads: any; blocks. Errors: those of any request.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_discovery_services(
     client: *mut gocore_etcd_client,
@@ -152,7 +152,7 @@ pub type gocore_etcd_services_callback = Option<
 ///
 /// Ownership: the callback owns its services and error; `user_data` is freed by `user_free` after the callback, or
 /// before this returns an error; the caller frees `*err`. Threads: any; never waits. Errors: those of
-/// gocore_etcd_discovery_discover_async. Since 0.2.
+/// gocore_etcd_discovery_discover_async.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_discovery_services_async(
     client: *mut gocore_etcd_client,
@@ -200,7 +200,7 @@ pub type gocore_etcd_service_callback =
 ///
 /// Ownership: the caller frees `*subscription` (which ends it) and `*err`; `user_data` is freed by `user_free`.
 /// Threads: any; never waits. Errors: INVALID_ARGUMENT; CLOSED; RESOURCE_EXHAUSTED if the system provides no thread.
-/// After an error the callback never runs. Since 0.2.
+/// After an error the callback never runs.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_discovery_watch(
     client: *mut gocore_etcd_client,
@@ -219,7 +219,7 @@ pub extern "C" fn gocore_etcd_discovery_watch(
 /// GOCORE_ETCD_SERVICE_PROBLEM with the status COMPACTED.
 ///
 /// Ownership: the caller frees `*subscription` (which ends it) and `*err`; `user_data` is freed by `user_free`.
-/// Threads: any; never waits. Errors: those of gocore_etcd_discovery_watch. Since 0.4.
+/// Threads: any; never waits. Errors: those of gocore_etcd_discovery_watch.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_discovery_watch_lossless(
     client: *mut gocore_etcd_client,

@@ -107,7 +107,7 @@ impl Candidate {
 /// leaves the queue in the background.
 ///
 /// Ownership: the caller frees `*leadership` and `*err`. Threads: any; blocks. Candidates of one process compete like
-/// candidates on different machines. Errors: those of gocore_etcd_lock_acquire. Since 0.1.
+/// candidates on different machines. Errors: those of gocore_etcd_lock_acquire.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_election_campaign(
     client: *mut gocore_etcd_client,
@@ -138,7 +138,7 @@ pub extern "C" fn gocore_etcd_election_campaign(
 /// is the default. Each request takes at most the client's request timeout.
 ///
 /// Ownership: the caller frees `*leadership` and `*err`. Threads: any; blocks for a few requests, but does not wait for
-/// other leaders. Errors: those of gocore_etcd_lock_try_acquire. Since 0.1.
+/// other leaders. Errors: those of gocore_etcd_lock_try_acquire.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_election_try_campaign(
     client: *mut gocore_etcd_client,
@@ -169,7 +169,7 @@ pub extern "C" fn gocore_etcd_election_try_campaign(
 /// `timeout_ms`: at most the client's request timeout, which 0 selects. Cost: one request, no proposal.
 ///
 /// Ownership: the caller frees `*leader` and `*err`. Threads: any; blocks. Errors: those of any request; MALFORMED,
-/// with the key, if the leader's identity is not UTF-8, because other programs may write any bytes. Since 0.1.
+/// with the key, if the leader's identity is not UTF-8, because other programs may write any bytes.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_election_leader(
     client: *mut gocore_etcd_client,

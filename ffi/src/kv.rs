@@ -196,7 +196,7 @@ pub(crate) fn delete(
 /// a revision, may share one request.
 ///
 /// Ownership: the caller frees `*entry` and `*err`. Threads: any; blocks. Errors: those of any request; COMPACTED if
-/// the requested revision was compacted. Since 0.1.
+/// the requested revision was compacted.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_kv_get(
     client: *mut gocore_etcd_client,
@@ -224,8 +224,7 @@ pub extern "C" fn gocore_etcd_kv_get(
 /// `options` may be NULL: then it is this one key. `timeout_ms`: 0 is the client's request timeout. Read a result of
 /// many megabytes in pages: with a `limit`, and then with gocore_etcd_kv_next_page.
 ///
-/// Ownership: the caller frees `*listing` and `*err`. Threads: any; blocks. Errors: as for gocore_etcd_kv_get. Since
-/// 0.1.
+/// Ownership: the caller frees `*listing` and `*err`. Threads: any; blocks. Errors: as for gocore_etcd_kv_get.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_kv_list(
     client: *mut gocore_etcd_client,
@@ -251,7 +250,7 @@ pub extern "C" fn gocore_etcd_kv_list(
 /// `options` may be NULL. `timeout_ms`: 0 is the client's request timeout.
 ///
 /// Ownership: the caller frees `*err`. Threads: any; blocks. Errors: those of any request; NOT_FOUND if the lease does
-/// not exist. Since 0.1.
+/// not exist.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_kv_put(
     client: *mut gocore_etcd_client,
@@ -281,7 +280,7 @@ pub extern "C" fn gocore_etcd_kv_put(
 /// `timeout_ms`: 0 is the client's request timeout.
 ///
 /// Ownership: the caller frees `*err`. Threads: any; blocks. Errors: those of any request. It is not an error if there
-/// was nothing to delete. Since 0.1.
+/// was nothing to delete.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_kv_delete(
     client: *mut gocore_etcd_client,

@@ -66,7 +66,7 @@ pub(crate) fn grant(op: &'static str, client: &ClientShared, ttl_ms: i64) -> Res
 ///
 /// Ownership: the caller frees `*lease` and `*err`. Threads: any; blocks for one request. Errors: those of any request;
 /// INVALID_ARGUMENT for a `ttl_ms` of 0. After an error, a lease that may have been granted is revoked in the
-/// background. Since 0.2.
+/// background.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_lease_grant(
     client: *mut gocore_etcd_client,
@@ -88,7 +88,7 @@ pub extern "C" fn gocore_etcd_lease_grant(
 
 /// The lease's id in etcd, for `lease` in gocore_etcd_put_options and gocore_etcd_op.
 ///
-/// Ownership: borrows `lease`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.2.
+/// Ownership: borrows `lease`; returns 0 if it is NULL. Threads: any. Errors: none.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_lease_id(lease: *const gocore_etcd_lease) -> i64 {
     read_handle_or(lease, 0, |lease| lease.id)
@@ -98,7 +98,7 @@ pub extern "C" fn gocore_etcd_lease_id(lease: *const gocore_etcd_lease) -> i64 {
 /// the keys are deleted soon.
 ///
 /// Ownership: borrows `lease`; returns false if it is NULL. Threads: any; never waits. Errors: none; false in a forked
-/// child. Since 0.2.
+/// child.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_lease_is_alive(lease: *const gocore_etcd_lease) -> bool {
     read_handle_or(lease, false, |lease| lease.shared.get("lease.is_alive").is_ok_and(|shared| shared.held.is_alive()))
@@ -108,7 +108,6 @@ pub extern "C" fn gocore_etcd_lease_is_alive(lease: *const gocore_etcd_lease) ->
 /// released.
 ///
 /// Ownership: borrows `lease`; returns 0 if it is NULL. Threads: any; never waits. Errors: none; 0 in a forked child.
-/// Since 0.2.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_lease_loss_reason(lease: *const gocore_etcd_lease) -> i32 {
     read_handle_or(lease, 0, |lease| loss::loss_reason("lease.loss_reason", &lease.shared))
@@ -121,7 +120,7 @@ pub extern "C" fn gocore_etcd_lease_loss_reason(lease: *const gocore_etcd_lease)
 /// no timeout. `cancel` may be NULL.
 ///
 /// Ownership: borrows `lease`, which another thread may free meanwhile; the caller frees `*err`. Threads: any; blocks.
-/// Errors: INVALID_ARGUMENT; CANCELLED. Since 0.2.
+/// Errors: INVALID_ARGUMENT; CANCELLED.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_lease_wait_lost(
     lease: *mut gocore_etcd_lease,
@@ -140,7 +139,7 @@ pub extern "C" fn gocore_etcd_lease_wait_lost(
 ///
 /// Ownership: borrows `lease`; the caller frees `*err`. Threads: any; blocks for one request. Errors: INVALID_ARGUMENT;
 /// DEADLINE_EXCEEDED if etcd is unavailable: the lease then expires after its TTL. It is not an error if the lease had
-/// been lost before. Since 0.2.
+/// been lost before.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_lease_release(
     lease: *mut gocore_etcd_lease,
@@ -159,7 +158,7 @@ pub extern "C" fn gocore_etcd_lease_release(
 /// Frees a lease. If it is alive, it is released in the background, which deletes its keys; gocore_etcd_client_close
 /// waits for that. NULL is allowed.
 ///
-/// Ownership: takes `lease`. Threads: any; never waits. Errors: none; in a forked child it does nothing. Since 0.2.
+/// Ownership: takes `lease`. Threads: any; never waits. Errors: none; in a forked child it does nothing.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_lease_free(lease: *mut gocore_etcd_lease) {
     out::free_with_signals_blocked(lease);

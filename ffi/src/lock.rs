@@ -57,9 +57,9 @@ pub struct gocore_etcd_lock_options {
     /// Must be zero.
     pub reserved: i32,
     /// Hold the lock once fewer than this many contenders are ahead. If all use the same limit, there are never more
-    /// holders than that. 1 is the exclusive lock. 0: no limit with `shared`, otherwise 1. Since 0.3.
+    /// holders than that. 1 is the exclusive lock. 0: no limit with `shared`, otherwise 1.
     pub limit: i64,
-    /// 1: hold the lock as a reader, together with other readers. Since 0.3.
+    /// 1: hold the lock as a reader, together with other readers.
     pub shared: i32,
     /// Must be zero.
     pub reserved_2: i32,
@@ -119,7 +119,6 @@ impl LockRequest {
 /// Ownership: the caller frees `*lock` and `*err`. Threads: any; blocks. Threads of one process exclude each other as
 /// machines do. Errors: those of any request; DEADLINE_EXCEEDED if others held it until the timeout, or etcd did not
 /// answer; CANCELLED; LOST if its lease expired while waiting, and with it the place in the queue: call again.
-/// Since 0.1.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_lock_acquire(
     client: *mut gocore_etcd_client,
@@ -148,7 +147,7 @@ pub extern "C" fn gocore_etcd_lock_acquire(
 /// be NULL. `timeout_ms`: 0 is the default. Each request takes at most the client's request timeout.
 ///
 /// Ownership: the caller frees `*lock` and `*err`. Threads: any; blocks for a few requests, but does not wait for other
-/// owners. Errors: those of any request; LOST if its lease expired meanwhile: call again. Since 0.1.
+/// owners. Errors: those of any request; LOST if its lease expired meanwhile: call again.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_lock_try_acquire(
     client: *mut gocore_etcd_client,
@@ -175,7 +174,7 @@ pub extern "C" fn gocore_etcd_lock_try_acquire(
 /// The full key of the lock. It is not stored itself: to read or watch the contenders, use this key and a slash as a
 /// prefix. The functions for locks take the key below the client's prefix.
 ///
-/// Ownership: a string that lives as long as `lock`; NULL if `lock` is NULL. Threads: any. Errors: none. Since 0.1.
+/// Ownership: a string that lives as long as `lock`; NULL if `lock` is NULL. Threads: any. Errors: none.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_lock_key(lock: *const gocore_etcd_lock) -> *const c_char {
     read_handle_or(lock, std::ptr::null(), |lock| lock.0.key.as_ptr())
@@ -185,7 +184,7 @@ pub extern "C" fn gocore_etcd_lock_key(lock: *const gocore_etcd_lock) -> *const 
 /// backup can set it back. Holders of a shared lock have different tokens, and all of them are valid. See "Fencing
 /// tokens" in docs/locks.md.
 ///
-/// Ownership: borrows `lock`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.1.
+/// Ownership: borrows `lock`; returns 0 if it is NULL. Threads: any. Errors: none.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_lock_token(lock: *const gocore_etcd_lock) -> i64 {
     read_handle_or(lock, 0, |lock| lock.0.token)
@@ -194,7 +193,7 @@ pub extern "C" fn gocore_etcd_lock_token(lock: *const gocore_etcd_lock) -> i64 {
 /// Whether the lock is held. This is a wait-free read that compares clocks itself. Once false, it stays false.
 ///
 /// Ownership: borrows `lock`; returns false if it is NULL. Threads: any; never waits. Errors: none; false in a forked
-/// child. Since 0.1.
+/// child.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_lock_is_held(lock: *const gocore_etcd_lock) -> bool {
     read_handle_or(lock, false, |lock| lock.0.is_held("lock.is_held"))
@@ -204,7 +203,6 @@ pub extern "C" fn gocore_etcd_lock_is_held(lock: *const gocore_etcd_lock) -> boo
 /// Less than half of the TTL means that renewals are overdue.
 ///
 /// Ownership: borrows `lock`; returns 0 if it is NULL. Threads: any; never waits. Errors: none; 0 in a forked child.
-/// Since 0.3.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_lock_remaining(lock: *const gocore_etcd_lock) -> i64 {
     read_handle_or(lock, 0, |lock| lock.0.remaining("lock.remaining"))
@@ -214,7 +212,6 @@ pub extern "C" fn gocore_etcd_lock_remaining(lock: *const gocore_etcd_lock) -> i
 /// gocore_etcd_lock_unlock has released it.
 ///
 /// Ownership: borrows `lock`; returns 0 if it is NULL. Threads: any; never waits. Errors: none; 0 in a forked child.
-/// Since 0.2.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_lock_loss_reason(lock: *const gocore_etcd_lock) -> i32 {
     read_handle_or(lock, 0, |lock| loss::loss_reason("lock.loss_reason", &lock.0.shared))
@@ -227,7 +224,7 @@ pub extern "C" fn gocore_etcd_lock_loss_reason(lock: *const gocore_etcd_lock) ->
 /// no timeout. `cancel` may be NULL.
 ///
 /// Ownership: borrows `lock`, which another thread may free meanwhile; the caller frees `*err`. Threads: any; blocks.
-/// Errors: INVALID_ARGUMENT; CANCELLED. Since 0.1.
+/// Errors: INVALID_ARGUMENT; CANCELLED.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_lock_wait_lost(
     lock: *mut gocore_etcd_lock,
@@ -245,7 +242,7 @@ pub extern "C" fn gocore_etcd_lock_wait_lost(
 /// `timeout_ms`: at most the client's request timeout, which 0 selects.
 ///
 /// Ownership: borrows `lock`; the caller frees `*err`. Threads: any; blocks for one request. Errors: those of any
-/// request; LOST if it had been lost before. After an outage, the lock is released in the background. Since 0.1.
+/// request; LOST if it had been lost before. After an outage, the lock is released in the background.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_lock_unlock(
     lock: *mut gocore_etcd_lock,
@@ -273,7 +270,7 @@ pub extern "C" fn gocore_etcd_lock_unlock(
 ///
 /// Ownership: borrows `lock`; the caller frees `*err`. Threads: any; blocks for one request. Errors: LOST if the lock
 /// is not held, according to this client or to etcd: nothing was written then, unless gocore_etcd_error_maybe_applied
-/// is true; otherwise those of gocore_etcd_kv_put. Since 0.1.
+/// is true; otherwise those of gocore_etcd_kv_put.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_lock_put(
     lock: *mut gocore_etcd_lock,
@@ -298,7 +295,7 @@ pub extern "C" fn gocore_etcd_lock_put(
 /// Frees a lock. If it is held, it is released in the background; gocore_etcd_client_close waits for that. NULL is
 /// allowed.
 ///
-/// Ownership: takes `lock`. Threads: any; never waits. Errors: none; in a forked child it does nothing. Since 0.1.
+/// Ownership: takes `lock`. Threads: any; never waits. Errors: none; in a forked child it does nothing.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_lock_free(lock: *mut gocore_etcd_lock) {
     out::free_with_signals_blocked(lock);

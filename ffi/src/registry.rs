@@ -64,7 +64,7 @@ pub struct gocore_etcd_register_options {
     /// Must be zero.
     pub reserved_2: i32,
     /// The instance is listed only while this check passes. It claims its id only when the check first passes, so it
-    /// can take the id from a newer process, unless it is `exclusive`. NULL: no check. Since 0.3, as all fields below.
+    /// can take the id from a newer process, unless it is `exclusive`. NULL: no check.
     ///
     /// Unless `background` is set, registering waits for the first check, for at most half of its timeout. If no check
     /// has passed by then, the state is PAUSED. So a program that dispatches callbacks itself registers in the
@@ -191,7 +191,6 @@ fn read_health_check_settings(
 ///
 /// Ownership: the caller frees `*registration` and `*err`; `descriptor` is only read during the call. Threads: any;
 /// blocks for a few requests. Errors: those of any request; ALREADY_EXISTS if `exclusive` is set and the id is taken.
-/// Since 0.2.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_registry_register(
     client: *mut gocore_etcd_client,
@@ -237,7 +236,7 @@ pub type gocore_etcd_registration_callback = Option<
 /// Ownership: the callback owns its registration and error; `user_data` is freed by `user_free` after the callback, or
 /// before this returns an error; `descriptor` is only read during the call; the caller frees `*err`. Threads: any;
 /// never waits. Errors: INVALID_ARGUMENT; CLOSED if the client is already closed; RESOURCE_EXHAUSTED if the system
-/// provides no thread. After an error the callback never runs. Since 0.2.
+/// provides no thread. After an error the callback never runs.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_registry_register_async(
     client: *mut gocore_etcd_client,

@@ -59,7 +59,7 @@ pub type gocore_etcd_kv_watch_callback =
 ///
 /// Ownership: the caller frees `*subscription` (which ends it) and `*err`; `user_data` is freed by `user_free`.
 /// Threads: any; never waits, except with `no_snapshot`. Errors: INVALID_ARGUMENT; CLOSED; RESOURCE_EXHAUSTED if the
-/// system provides no thread. After an error the callback never runs. Since 0.1.
+/// system provides no thread. After an error the callback never runs.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_kv_watch(
     client: *mut gocore_etcd_client,

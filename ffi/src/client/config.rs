@@ -107,9 +107,8 @@ pub struct gocore_etcd_client_config {
     pub cache_dir: *const c_char,
     /// A file with the user's password, in place of `password`. Line breaks at its end are ignored. It is read for each
     /// login, so the password can change while the client runs. NULL: none. See "Passwords" in docs/connecting.md.
-    /// Since 0.3.
     pub password_file: *const c_char,
-    /// Constant labels of all metrics, which distinguish the clients of one program. NULL: none. Since 0.3.
+    /// Constant labels of all metrics, which distinguish the clients of one program. NULL: none.
     pub metric_labels: *const gocore_etcd_metadata,
     /// How many there are.
     pub metric_labels_len: usize,

@@ -28,7 +28,7 @@ use crate::common::out::OutValue;
 ///
 /// Ownership: borrows `client`; the caller frees `*err`. Threads: any, also several at once, and the callbacks of one
 /// subscription still run one at a time; blocks for `timeout_ms`, and while the callbacks run. Errors:
-/// INVALID_ARGUMENT; WRONG_CONTEXT if the client was connected without GOCORE_ETCD_CALLBACKS_DISPATCH. Since 0.1.
+/// INVALID_ARGUMENT; WRONG_CONTEXT if the client was connected without GOCORE_ETCD_CALLBACKS_DISPATCH.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_client_dispatch(
     client: *mut gocore_etcd_client,
@@ -55,7 +55,7 @@ pub extern "C" fn gocore_etcd_client_dispatch(
 /// it. Edge-triggered polling works too: if gocore_etcd_client_dispatch leaves callbacks due, there is a new edge.
 ///
 /// Ownership: it belongs to the client and is closed with the last handle of it. -1 if `client` is NULL or was
-/// connected without GOCORE_ETCD_CALLBACKS_DISPATCH. Threads: any. Errors: none. Since 0.1.
+/// connected without GOCORE_ETCD_CALLBACKS_DISPATCH. Threads: any. Errors: none.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_client_dispatch_fd(client: *const gocore_etcd_client) -> i32 {
     read_handle_or(client, -1, |client| match Handle::shared(client).get_ignoring_fork().executor {

@@ -59,7 +59,7 @@ fn string_or_null(text: Option<&StringLentToC>) -> *const c_char {
 
 /// The number of members.
 ///
-/// Ownership: borrows `listing`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.3.
+/// Ownership: borrows `listing`; returns 0 if it is NULL. Threads: any. Errors: none.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_member_listing_len(listing: *const gocore_etcd_member_listing) -> usize {
     read_handle_or(listing, 0, |listing| listing.0.len())
@@ -67,7 +67,7 @@ pub extern "C" fn gocore_etcd_member_listing_len(listing: *const gocore_etcd_mem
 
 /// The id of the member at `index`. etcdctl shows it in hexadecimal digits.
 ///
-/// Ownership: borrows `listing`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.3.
+/// Ownership: borrows `listing`; returns 0 if it is NULL. Threads: any. Errors: none.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_member_listing_id(listing: *const gocore_etcd_member_listing, index: usize) -> u64 {
     read_handle_or(listing, 0, |listing| listing.0.get(index).map_or(0, |it| it.status.member.id))
@@ -75,7 +75,7 @@ pub extern "C" fn gocore_etcd_member_listing_id(listing: *const gocore_etcd_memb
 
 /// Its name. Empty if the member was added and has not started yet.
 ///
-/// Ownership: a string that lives as long as `listing`; NULL if that is NULL. Threads: any. Errors: none. Since 0.3.
+/// Ownership: a string that lives as long as `listing`; NULL if that is NULL. Threads: any. Errors: none.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_member_listing_name(
     listing: *const gocore_etcd_member_listing,
@@ -86,7 +86,7 @@ pub extern "C" fn gocore_etcd_member_listing_name(
 
 /// The URL number `n` that it advertises to clients, or NULL beyond the last.
 ///
-/// Ownership: a string that lives as long as `listing`; NULL if that is NULL. Threads: any. Errors: none. Since 0.3.
+/// Ownership: a string that lives as long as `listing`; NULL if that is NULL. Threads: any. Errors: none.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_member_listing_client_url(
     listing: *const gocore_etcd_member_listing,
@@ -100,7 +100,7 @@ pub extern "C" fn gocore_etcd_member_listing_client_url(
 
 /// The URL number `n` at which the other members reach it, or NULL beyond the last.
 ///
-/// Ownership: a string that lives as long as `listing`; NULL if that is NULL. Threads: any. Errors: none. Since 0.3.
+/// Ownership: a string that lives as long as `listing`; NULL if that is NULL. Threads: any. Errors: none.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_member_listing_peer_url(
     listing: *const gocore_etcd_member_listing,
@@ -114,7 +114,7 @@ pub extern "C" fn gocore_etcd_member_listing_peer_url(
 
 /// Whether it is a learner, which does not vote.
 ///
-/// Ownership: borrows `listing`; returns false if it is NULL. Threads: any. Errors: none. Since 0.3.
+/// Ownership: borrows `listing`; returns false if it is NULL. Threads: any. Errors: none.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_member_listing_is_learner(
     listing: *const gocore_etcd_member_listing,
@@ -125,7 +125,7 @@ pub extern "C" fn gocore_etcd_member_listing_is_learner(
 
 /// Why it has not reported its status. NULL if it has, or was not asked.
 ///
-/// Ownership: a string that lives as long as `listing`; NULL if that is NULL. Threads: any. Errors: none. Since 0.3.
+/// Ownership: a string that lives as long as `listing`; NULL if that is NULL. Threads: any. Errors: none.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_member_listing_error(
     listing: *const gocore_etcd_member_listing,
@@ -138,7 +138,7 @@ pub extern "C" fn gocore_etcd_member_listing_error(
 
 /// Its version of etcd, such as "3.6.5".
 ///
-/// Ownership: a string that lives as long as `listing`; NULL if that is NULL. Threads: any. Errors: none. Since 0.3.
+/// Ownership: a string that lives as long as `listing`; NULL if that is NULL. Threads: any. Errors: none.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_member_listing_version(
     listing: *const gocore_etcd_member_listing,
@@ -149,7 +149,7 @@ pub extern "C" fn gocore_etcd_member_listing_version(
 
 /// Whether it is the leader.
 ///
-/// Ownership: borrows `listing`; returns false if it is NULL. Threads: any. Errors: none. Since 0.3.
+/// Ownership: borrows `listing`; returns false if it is NULL. Threads: any. Errors: none.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_member_listing_is_leader(
     listing: *const gocore_etcd_member_listing,
@@ -160,7 +160,7 @@ pub extern "C" fn gocore_etcd_member_listing_is_leader(
 
 /// The id of the leader that it knows. 0 if it knows none.
 ///
-/// Ownership: borrows `listing`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.3.
+/// Ownership: borrows `listing`; returns 0 if it is NULL. Threads: any. Errors: none.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_member_listing_leader(listing: *const gocore_etcd_member_listing, index: usize) -> u64 {
     read_handle_or(listing, 0, |listing| listing.0.get(index).map_or(0, |it| it.status.leader))
@@ -168,7 +168,7 @@ pub extern "C" fn gocore_etcd_member_listing_leader(listing: *const gocore_etcd_
 
 /// The revision that it has applied.
 ///
-/// Ownership: borrows `listing`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.3.
+/// Ownership: borrows `listing`; returns 0 if it is NULL. Threads: any. Errors: none.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_member_listing_revision(listing: *const gocore_etcd_member_listing, index: usize) -> i64 {
     read_handle_or(listing, 0, |listing| listing.0.get(index).map_or(0, |it| it.status.revision))
@@ -176,7 +176,7 @@ pub extern "C" fn gocore_etcd_member_listing_revision(listing: *const gocore_etc
 
 /// The size of its database file in bytes. The quota applies to it.
 ///
-/// Ownership: borrows `listing`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.3.
+/// Ownership: borrows `listing`; returns 0 if it is NULL. Threads: any. Errors: none.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_member_listing_db_size(listing: *const gocore_etcd_member_listing, index: usize) -> i64 {
     read_handle_or(listing, 0, |listing| listing.0.get(index).map_or(0, |it| it.status.db_size))
@@ -184,7 +184,7 @@ pub extern "C" fn gocore_etcd_member_listing_db_size(listing: *const gocore_etcd
 
 /// The bytes of that file that are in use. Defragmenting frees the rest.
 ///
-/// Ownership: borrows `listing`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.3.
+/// Ownership: borrows `listing`; returns 0 if it is NULL. Threads: any. Errors: none.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_member_listing_db_size_in_use(
     listing: *const gocore_etcd_member_listing,
@@ -195,7 +195,7 @@ pub extern "C" fn gocore_etcd_member_listing_db_size_in_use(
 
 /// The index of the last raft entry that it knows to be committed.
 ///
-/// Ownership: borrows `listing`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.4.
+/// Ownership: borrows `listing`; returns 0 if it is NULL. Threads: any. Errors: none.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_member_listing_raft_index(
     listing: *const gocore_etcd_member_listing,
@@ -206,7 +206,7 @@ pub extern "C" fn gocore_etcd_member_listing_raft_index(
 
 /// Its raft term, which grows with each election of a leader.
 ///
-/// Ownership: borrows `listing`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.4.
+/// Ownership: borrows `listing`; returns 0 if it is NULL. Threads: any. Errors: none.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_member_listing_raft_term(
     listing: *const gocore_etcd_member_listing,
@@ -218,7 +218,7 @@ pub extern "C" fn gocore_etcd_member_listing_raft_term(
 /// The alarm number `n` that it has raised, "NOSPACE" or "CORRUPT", or NULL beyond the last. Each affects the whole
 /// cluster. It is shown after an error too. An alarm of a member that was removed is shown for all members.
 ///
-/// Ownership: a string that lives as long as `listing`; NULL if that is NULL. Threads: any. Errors: none. Since 0.3.
+/// Ownership: a string that lives as long as `listing`; NULL if that is NULL. Threads: any. Errors: none.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_member_listing_alarm(
     listing: *const gocore_etcd_member_listing,
@@ -230,7 +230,7 @@ pub extern "C" fn gocore_etcd_member_listing_alarm(
 
 /// Frees `listing`. NULL is allowed.
 ///
-/// Ownership: takes `listing`. Threads: any. Errors: none. Since 0.3.
+/// Ownership: takes `listing`. Threads: any. Errors: none.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_member_listing_free(listing: *mut gocore_etcd_member_listing) {
     out::free(listing);

@@ -64,7 +64,7 @@ fn prepare_request(
 ///
 /// Ownership: the caller frees `*response` and `*err`. Threads: any; blocks. Errors: those of any request;
 /// INVALID_ARGUMENT if `method` is not a unary method of etcd, or etcd cannot decode `request`; the error of the
-/// server. Since 0.3.
+/// server.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_client_raw_call(
     client: *mut gocore_etcd_client,
@@ -93,7 +93,7 @@ pub extern "C" fn gocore_etcd_client_raw_call(
 ///
 /// Ownership: the callback owns its result and error; `user_data` is freed by `user_free` after the callback, or before
 /// this returns an error; the caller frees `*err`. Threads: any; never waits. Errors: those of
-/// gocore_etcd_kv_get_async. Since 0.3.
+/// gocore_etcd_kv_get_async.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_client_raw_call_async(
     client: *mut gocore_etcd_client,
@@ -115,7 +115,7 @@ pub extern "C" fn gocore_etcd_client_raw_call_async(
 
 /// The encoded message. `*len` (which may be NULL) is its length, which may be 0.
 ///
-/// Ownership: bytes that live as long as `response`; NULL and 0 if that is NULL. Threads: any. Errors: none. Since 0.3.
+/// Ownership: bytes that live as long as `response`; NULL and 0 if that is NULL. Threads: any. Errors: none.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_raw_response_data(
     response: *const gocore_etcd_raw_response,
@@ -128,7 +128,7 @@ pub extern "C" fn gocore_etcd_raw_response_data(
 
 /// Frees `response`. NULL is allowed.
 ///
-/// Ownership: takes `response`. Threads: any. Errors: none. Since 0.3.
+/// Ownership: takes `response`. Threads: any. Errors: none.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_raw_response_free(response: *mut gocore_etcd_raw_response) {
     out::free(response);

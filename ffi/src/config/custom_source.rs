@@ -82,7 +82,7 @@ unsafe impl VersionedStruct for gocore_etcd_config_custom_source {
 ///
 /// Ownership: the caller frees `*source` and `*err`; `custom` is only read during the call; `user_data` is freed by
 /// `user_free` once the source, its watches and the managers that use it are freed, or before this returns an error.
-/// Threads: any; never waits. Errors: INVALID_ARGUMENT; RESOURCE_EXHAUSTED if the system provides no thread. Since 0.3.
+/// Threads: any; never waits. Errors: INVALID_ARGUMENT; RESOURCE_EXHAUSTED if the system provides no thread.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_config_source_open_custom(
     custom: *const gocore_etcd_config_custom_source,
@@ -155,7 +155,7 @@ fn run_load(load: impl FnOnce(*mut gocore_etcd_config_draft, *mut c_char, usize)
 /// Makes the watches of a source of your own load its document now, instead of at the end of their poll interval. For
 /// other sources it does nothing. NULL is allowed.
 ///
-/// Ownership: borrows `source`. Threads: any; never waits. Errors: none; in a forked child it does nothing. Since 0.3.
+/// Ownership: borrows `source`. Threads: any; never waits. Errors: none; in a forked child it does nothing.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_config_source_notify(source: *const gocore_etcd_config_source) {
     read_with_signals_blocked_or(source, (), |source| {

@@ -60,7 +60,7 @@ fn text_field(
 
 /// The number of versions.
 ///
-/// Ownership: borrows `history`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.3.
+/// Ownership: borrows `history`; returns 0 if it is NULL. Threads: any. Errors: none.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_config_history_len(history: *const gocore_etcd_config_history) -> usize {
     read_handle_or(history, 0, |history| history.0.len())
@@ -69,7 +69,6 @@ pub extern "C" fn gocore_etcd_config_history_len(history: *const gocore_etcd_con
 /// The number of the version at `index`. Versions count from 1.
 ///
 /// Ownership: borrows `history`; returns 0 if it is NULL or `index` is beyond the last. Threads: any. Errors: none.
-/// Since 0.3.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_config_history_version(history: *const gocore_etcd_config_history, index: usize) -> i64 {
     scalar_field(history, index, |version| version.version)
@@ -78,7 +77,6 @@ pub extern "C" fn gocore_etcd_config_history_version(history: *const gocore_etcd
 /// The revision of the save at `index`. For changes by others, that of their newest value.
 ///
 /// Ownership: borrows `history`; returns 0 if it is NULL or `index` is beyond the last. Threads: any. Errors: none.
-/// Since 0.3.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_config_history_revision(history: *const gocore_etcd_config_history, index: usize) -> i64 {
     scalar_field(history, index, |version| version.revision)
@@ -87,7 +85,6 @@ pub extern "C" fn gocore_etcd_config_history_revision(history: *const gocore_etc
 /// When the version at `index` was recorded, in seconds since 1970, by the clock of the recording host.
 ///
 /// Ownership: borrows `history`; returns 0 if it is NULL or `index` is beyond the last. Threads: any. Errors: none.
-/// Since 0.3.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_config_history_time(history: *const gocore_etcd_config_history, index: usize) -> i64 {
     scalar_field(history, index, |version| {
@@ -98,7 +95,6 @@ pub extern "C" fn gocore_etcd_config_history_time(history: *const gocore_etcd_co
 /// The size of the stored content of the version at `index`, in bytes. 0 for a deletion.
 ///
 /// Ownership: borrows `history`; returns 0 if it is NULL or `index` is beyond the last. Threads: any. Errors: none.
-/// Since 0.3.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_config_history_size(history: *const gocore_etcd_config_history, index: usize) -> u64 {
     scalar_field(history, index, |version| version.size)
@@ -107,7 +103,6 @@ pub extern "C" fn gocore_etcd_config_history_size(history: *const gocore_etcd_co
 /// Whether programs that record no history wrote the version at `index`, with one or several changes.
 ///
 /// Ownership: borrows `history`; returns 0 if it is NULL or `index` is beyond the last. Threads: any. Errors: none.
-/// Since 0.3.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_config_history_by_others(
     history: *const gocore_etcd_config_history,
@@ -119,7 +114,7 @@ pub extern "C" fn gocore_etcd_config_history_by_others(
 /// The etcd user who saved the version at `index`, or the login name if there was none. "" for changes by others.
 ///
 /// Ownership: a string that lives as long as `history`; NULL if that is NULL or `index` is beyond the last. Threads:
-/// any. Errors: none. Since 0.3.
+/// any. Errors: none.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_config_history_user(
     history: *const gocore_etcd_config_history,
@@ -131,7 +126,7 @@ pub extern "C" fn gocore_etcd_config_history_user(
 /// The host that saved the version at `index`. "" for changes by others.
 ///
 /// Ownership: a string that lives as long as `history`; NULL if that is NULL or `index` is beyond the last. Threads:
-/// any. Errors: none. Since 0.3.
+/// any. Errors: none.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_config_history_host(
     history: *const gocore_etcd_config_history,
@@ -144,7 +139,7 @@ pub extern "C" fn gocore_etcd_config_history_host(
 /// entry that cannot be read.
 ///
 /// Ownership: a string that lives as long as `history`; NULL if that is NULL or `index` is beyond the last. Threads:
-/// any. Errors: none. Since 0.3.
+/// any. Errors: none.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_config_history_action(
     history: *const gocore_etcd_config_history,
@@ -156,7 +151,7 @@ pub extern "C" fn gocore_etcd_config_history_action(
 /// The message of the save at `index`; may be "".
 ///
 /// Ownership: a string that lives as long as `history`; NULL if that is NULL or `index` is beyond the last. Threads:
-/// any. Errors: none. Since 0.3.
+/// any. Errors: none.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_config_history_message(
     history: *const gocore_etcd_config_history,
@@ -167,7 +162,7 @@ pub extern "C" fn gocore_etcd_config_history_message(
 
 /// Frees a list of versions. NULL is allowed.
 ///
-/// Ownership: takes `history`. Threads: any. Errors: none. Since 0.3.
+/// Ownership: takes `history`. Threads: any. Errors: none.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_config_history_free(history: *mut gocore_etcd_config_history) {
     out::free(history);

@@ -47,8 +47,7 @@ pub struct gocore_etcd_pick_options {
     /// Must be zero.
     pub reserved: i32,
     /// Prefers the instances whose metadata has all these entries, such as those of the caller's zone. The others are
-    /// the fallback: they are chosen while no preferred one is listed, or all of those are avoided. NULL: none. Since
-    /// 0.3.
+    /// the fallback: they are chosen while no preferred one is listed, or all of those are avoided. NULL: none.
     pub prefer: *const gocore_etcd_metadata,
     /// How many entries there are.
     pub prefer_len: usize,
@@ -64,7 +63,7 @@ unsafe impl VersionedStruct for gocore_etcd_pick_options {
 /// every instance of the service.
 ///
 /// Ownership: the caller frees `*instance` and `*err`; `options` are only read during the call. Threads: any; never
-/// waits. Errors: INVALID_ARGUMENT. Since 0.2.
+/// waits. Errors: INVALID_ARGUMENT.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_service_view_pick_with(
     view: *const gocore_etcd_service_view,
@@ -124,7 +123,7 @@ pub struct gocore_etcd_service_call {
 /// etcd or lacks the permission, a warning in the log then says so, once for each client and cause.
 ///
 /// Ownership: the caller frees `*call` and `*err`; `options` are only read during the call. Threads: any; never waits.
-/// Errors: INVALID_ARGUMENT. Since 0.3.
+/// Errors: INVALID_ARGUMENT.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_service_view_call(
     view: *const gocore_etcd_service_view,
@@ -146,7 +145,7 @@ pub extern "C" fn gocore_etcd_service_view_call(
 
 /// The instance to call.
 ///
-/// Ownership: it lives as long as `call`; NULL if `call` is NULL. Threads: any. Errors: none. Since 0.3.
+/// Ownership: it lives as long as `call`; NULL if `call` is NULL. Threads: any. Errors: none.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_service_call_instance(
     call: *const gocore_etcd_service_call,
@@ -158,7 +157,7 @@ pub extern "C" fn gocore_etcd_service_call_instance(
 /// this call began.
 ///
 /// Ownership: borrows `call`; does nothing if it is NULL. Threads: any; never waits. Errors: none; in a forked child it
-/// does nothing. Since 0.3.
+/// does nothing.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_service_call_succeeded(call: *const gocore_etcd_service_call) {
     read_with_signals_blocked_or(call, (), |call| {
@@ -170,7 +169,7 @@ pub extern "C" fn gocore_etcd_service_call_succeeded(call: *const gocore_etcd_se
 /// Has no effect if the instance was registered again, or its paused registration resumed, after the call began.
 ///
 /// Ownership: borrows `call`; does nothing if it is NULL. Threads: any; never waits. Errors: none; in a forked child it
-/// does nothing. Since 0.3.
+/// does nothing.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_service_call_failed(call: *const gocore_etcd_service_call) {
     read_with_signals_blocked_or(call, (), |call| call.call.get("service_call.failed").map_or((), ServiceCall::failed));
@@ -178,7 +177,7 @@ pub extern "C" fn gocore_etcd_service_call_failed(call: *const gocore_etcd_servi
 
 /// Frees a call, which reports nothing. NULL is allowed.
 ///
-/// Ownership: takes `call`. Threads: any; never waits. Errors: none. Since 0.3.
+/// Ownership: takes `call`. Threads: any; never waits. Errors: none.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_service_call_free(call: *mut gocore_etcd_service_call) {
     out::free_with_signals_blocked(call);
@@ -191,7 +190,7 @@ pub extern "C" fn gocore_etcd_service_call_free(call: *mut gocore_etcd_service_c
 /// address.
 ///
 /// Ownership: borrows both; does nothing if one is NULL. Threads: any; never waits. Errors: none; in a forked child it
-/// does nothing. Since 0.2.
+/// does nothing.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_service_view_report_failure(
     view: *const gocore_etcd_service_view,
@@ -204,7 +203,7 @@ pub extern "C" fn gocore_etcd_service_view_report_failure(
 /// It does so even if the call began before the failure; gocore_etcd_service_view_call distinguishes these cases.
 ///
 /// Ownership: borrows both; does nothing if one is NULL. Threads: any; never waits. Errors: none; in a forked child it
-/// does nothing. Since 0.2.
+/// does nothing.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_service_view_report_success(
     view: *const gocore_etcd_service_view,

@@ -52,8 +52,7 @@ impl Handle for gocore_etcd_service_view {
 ///
 /// Create one view for each service that you call, and keep it: each view is a watch and a copy of the instances.
 ///
-/// Ownership: the caller frees `*view` and `*err`. Threads: any; never waits. Errors: INVALID_ARGUMENT; CLOSED. Since
-/// 0.2.
+/// Ownership: the caller frees `*view` and `*err`. Threads: any; never waits. Errors: INVALID_ARGUMENT; CLOSED.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_discovery_view(
     client: *mut gocore_etcd_client,
@@ -83,7 +82,7 @@ unsafe impl VersionedStruct for gocore_etcd_view_options {
 /// As gocore_etcd_discovery_view, with options. `options` may be NULL.
 ///
 /// Ownership: the caller frees `*view` and `*err`; `options` are only read during the call. Threads: any; never waits.
-/// Errors: INVALID_ARGUMENT; CLOSED. Since 0.2.
+/// Errors: INVALID_ARGUMENT; CLOSED.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_discovery_view_with(
     client: *mut gocore_etcd_client,
@@ -121,7 +120,7 @@ pub(crate) fn read_view_or<R: Copy>(
 /// The last known instances. Empty before the first read.
 ///
 /// Ownership: the caller frees the result with gocore_etcd_instance_listing_free. It does not change later, and
-/// outlives `view`. NULL if `view` is NULL. Threads: any; never waits. Errors: none; NULL in a forked child. Since 0.2.
+/// outlives `view`. NULL if `view` is NULL. Threads: any; never waits. Errors: none; NULL in a forked child.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_service_view_instances(
     view: *const gocore_etcd_service_view,
@@ -133,7 +132,7 @@ pub extern "C" fn gocore_etcd_service_view_instances(
 /// balancing" in docs/services.md.
 ///
 /// Ownership: the caller frees the result with gocore_etcd_instance_free; it outlives `view`; NULL if `view` is NULL.
-/// Threads: any; never waits. Errors: none; NULL in a forked child. Since 0.2.
+/// Threads: any; never waits. Errors: none; NULL in a forked child.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_service_view_pick(view: *const gocore_etcd_service_view) -> *mut gocore_etcd_instance {
     // It takes no lock, so signals need not be blocked.
@@ -144,7 +143,6 @@ pub extern "C" fn gocore_etcd_service_view_pick(view: *const gocore_etcd_service
 /// The revision of the store up to which the view contains all changes of the service. 0 before the first read.
 ///
 /// Ownership: borrows `view`; returns 0 if it is NULL. Threads: any; never waits. Errors: none; 0 in a forked child.
-/// Since 0.2.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_service_view_revision(view: *const gocore_etcd_service_view) -> i64 {
     read_view_or(view, 0, ServiceView::revision)
@@ -155,7 +153,6 @@ pub extern "C" fn gocore_etcd_service_view_revision(view: *const gocore_etcd_ser
 /// the view. The client needs some seconds to notice a silent etcd. See "Views during an outage" in docs/services.md.
 ///
 /// Ownership: borrows `view`; returns 0 if it is NULL. Threads: any; never waits. Errors: none; 0 in a forked child.
-/// Since 0.2.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_service_view_age(view: *const gocore_etcd_service_view) -> i64 {
     read_view_or(view, 0, |view| ceil_milliseconds(view.age()))
@@ -165,7 +162,7 @@ pub extern "C" fn gocore_etcd_service_view_age(view: *const gocore_etcd_service_
 /// options says.
 ///
 /// Ownership: borrows `view`; returns false if it is NULL. Threads: any; never waits. Errors: none; false in a forked
-/// child. Since 0.2.
+/// child.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_service_view_keeps_last(view: *const gocore_etcd_service_view) -> bool {
     read_view_or(view, false, ServiceView::keeps_last)
@@ -178,7 +175,7 @@ pub extern "C" fn gocore_etcd_service_view_keeps_last(view: *const gocore_etcd_s
 ///
 /// Ownership: borrows `view`, which another thread may free meanwhile; the caller frees `*err`. Threads: any; blocks.
 /// Errors: INVALID_ARGUMENT; DEADLINE_EXCEEDED; CANCELLED; PERMISSION_DENIED, UNAUTHENTICATED while etcd denies access
-/// to the service: the view keeps trying; CLOSED. Since 0.2.
+/// to the service: the view keeps trying; CLOSED.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_service_view_wait_synced(
     view: *mut gocore_etcd_service_view,
@@ -220,7 +217,7 @@ pub type gocore_etcd_view_callback = Option<
 ///
 /// Ownership: borrows `view`; the caller frees `*subscription` (which ends it) and `*err`; `user_data` is freed by
 /// `user_free`. Threads: any; never waits. Errors: INVALID_ARGUMENT; RESOURCE_EXHAUSTED if the system provides no
-/// thread. After an error the callback never runs. Since 0.2.
+/// thread. After an error the callback never runs.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_service_view_on_change(
     view: *mut gocore_etcd_service_view,
@@ -250,7 +247,7 @@ pub extern "C" fn gocore_etcd_service_view_on_change(
 
 /// Frees a view. The view ends when it and its subscriptions are freed. NULL is allowed.
 ///
-/// Ownership: takes `view`. Threads: any; never waits. Errors: none; in a forked child it does nothing. Since 0.2.
+/// Ownership: takes `view`. Threads: any; never waits. Errors: none; in a forked child it does nothing.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_service_view_free(view: *mut gocore_etcd_service_view) {
     out::free_with_signals_blocked(view);

@@ -91,7 +91,7 @@ pub type gocore_etcd_candidacy_callback = Option<
 ///
 /// Ownership: the caller frees `*candidacy` (which ends it) and `*err`; `user_data` is freed by `user_free`. Threads:
 /// any; never waits. Errors: INVALID_ARGUMENT; CLOSED; RESOURCE_EXHAUSTED if the system provides no thread. After an
-/// error the callback never runs. Since 0.1.
+/// error the callback never runs.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_election_candidacy(
     client: *mut gocore_etcd_client,
@@ -170,7 +170,6 @@ fn read_or<T: Copy>(candidacy: *const gocore_etcd_candidacy, fallback: T, select
 /// The full key of the election, as gocore_etcd_leadership_key returns it.
 ///
 /// Ownership: a string that lives as long as `candidacy`; NULL if `candidacy` is NULL. Threads: any. Errors: none.
-/// Since 0.1.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_candidacy_key(candidacy: *const gocore_etcd_candidacy) -> *const c_char {
     read_handle_or(candidacy, ptr::null(), |candidacy| candidacy.key.as_ptr())
@@ -179,7 +178,7 @@ pub extern "C" fn gocore_etcd_candidacy_key(candidacy: *const gocore_etcd_candid
 /// The current state: one of GOCORE_ETCD_CANDIDACY_…. LEADING is as exact as gocore_etcd_leadership_is_leader.
 ///
 /// Ownership: borrows `candidacy`; returns 0 if it is NULL. Threads: any; never waits. Errors: none; 0 in a forked
-/// child. Since 0.1.
+/// child.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_candidacy_state(candidacy: *const gocore_etcd_candidacy) -> i32 {
     read_or(candidacy, 0, |candidacy| state_code(candidacy.state()))
@@ -191,7 +190,7 @@ pub extern "C" fn gocore_etcd_candidacy_state(candidacy: *const gocore_etcd_cand
 /// leaves.
 ///
 /// Ownership: borrows `candidacy`; returns 0 if it is NULL. Threads: any; never waits. Errors: none; 0 in a forked
-/// child. Since 0.1.
+/// child.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_candidacy_place(candidacy: *const gocore_etcd_candidacy) -> u64 {
     read_or(candidacy, 0, |candidacy| place(candidacy.state()))
@@ -200,7 +199,7 @@ pub extern "C" fn gocore_etcd_candidacy_place(candidacy: *const gocore_etcd_cand
 /// The fencing token while it leads, as gocore_etcd_leadership_token returns it. Otherwise 0.
 ///
 /// Ownership: borrows `candidacy`; returns 0 if it is NULL. Threads: any; never waits. Errors: none; 0 in a forked
-/// child. Since 0.1.
+/// child.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_candidacy_token(candidacy: *const gocore_etcd_candidacy) -> i64 {
     read_or(candidacy, 0, |candidacy| token(candidacy.state()))
@@ -209,7 +208,7 @@ pub extern "C" fn gocore_etcd_candidacy_token(candidacy: *const gocore_etcd_cand
 /// Whether it leads now. This read compares clocks itself, see gocore_etcd_leadership_is_leader.
 ///
 /// Ownership: borrows `candidacy`; returns false if it is NULL. Threads: any; never waits. Errors: none; false in a
-/// forked child. Since 0.1.
+/// forked child.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_candidacy_is_leader(candidacy: *const gocore_etcd_candidacy) -> bool {
     read_or(candidacy, false, |candidacy| token(candidacy.state()) != 0)
@@ -220,7 +219,7 @@ pub extern "C" fn gocore_etcd_candidacy_is_leader(candidacy: *const gocore_etcd_
 /// continues until this handle is freed.
 ///
 /// Ownership: the caller frees the result with gocore_etcd_leadership_free; NULL if `candidacy` is NULL. Threads: any;
-/// never waits. Errors: none; NULL in a forked child. Since 0.1.
+/// never waits. Errors: none; NULL in a forked child.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_candidacy_leadership(
     candidacy: *const gocore_etcd_candidacy,
@@ -241,7 +240,7 @@ pub extern "C" fn gocore_etcd_candidacy_leadership(
 ///
 /// Ownership: borrows `candidacy`; the caller frees `*err`. Threads: any; blocks for one request if it led. Errors:
 /// those of any request. After an outage, the leadership is released in the background, and another call waits for
-/// that. Since 0.1.
+/// that.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_candidacy_resign(
     candidacy: *mut gocore_etcd_candidacy,
@@ -264,7 +263,7 @@ pub extern "C" fn gocore_etcd_candidacy_resign(
 ///
 /// Ownership: borrows `candidacy`, which the caller must still free and may free at once; the callback owns its error;
 /// `user_data` is freed by `user_free` after the callback, or before this returns an error; the caller frees `*err`.
-/// Threads: any; never waits. Errors: those of gocore_etcd_lock_unlock_async. Since 0.2.
+/// Threads: any; never waits. Errors: those of gocore_etcd_lock_unlock_async.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_candidacy_resign_async(
     candidacy: *mut gocore_etcd_candidacy,
@@ -290,7 +289,7 @@ pub extern "C" fn gocore_etcd_candidacy_resign_async(
 /// Ownership: borrows `candidacy`; the caller frees `*err`. Threads: any, but not inside a callback or a `user_free`
 /// (the work of gocore_etcd_election_run is not a callback); blocks. Errors: INVALID_ARGUMENT; WRONG_CONTEXT inside a
 /// callback or a `user_free`, and nothing is done then; DEADLINE_EXCEEDED if a callback still runs, but no further one
-/// begins. Since 0.1.
+/// begins.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_candidacy_cancel_wait(
     candidacy: *mut gocore_etcd_candidacy,
@@ -310,7 +309,7 @@ pub extern "C" fn gocore_etcd_candidacy_cancel_wait(
 /// until everything has been released. NULL is allowed.
 ///
 /// Ownership: takes `candidacy`; `user_free` runs once no callback runs. Threads: any, also inside its own callback;
-/// never waits. Errors: none; in a forked child it does nothing. Since 0.1.
+/// never waits. Errors: none; in a forked child it does nothing.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_candidacy_free(candidacy: *mut gocore_etcd_candidacy) {
     out::free_with_signals_blocked(candidacy);

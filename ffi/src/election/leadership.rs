@@ -23,7 +23,6 @@ use crate::kv::{Put, gocore_etcd_put_options};
 /// another election.
 ///
 /// Ownership: a string that lives as long as `leadership`; NULL if `leadership` is NULL. Threads: any. Errors: none.
-/// Since 0.1.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_leadership_key(leadership: *const gocore_etcd_leadership) -> *const c_char {
     read_handle_or(leadership, std::ptr::null(), |leadership| leadership.0.key.as_ptr())
@@ -33,7 +32,7 @@ pub extern "C" fn gocore_etcd_leadership_key(leadership: *const gocore_etcd_lead
 /// copy, because the identity can change.
 ///
 /// Ownership: the caller frees `*identity` with gocore_etcd_string_free, and `*err`. Threads: any; never waits. Errors:
-/// INVALID_ARGUMENT. Since 0.1.
+/// INVALID_ARGUMENT.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_leadership_identity(
     leadership: *const gocore_etcd_leadership,
@@ -52,7 +51,7 @@ pub extern "C" fn gocore_etcd_leadership_identity(
 
 /// The fencing token, which grows from leader to leader as gocore_etcd_lock_token does.
 ///
-/// Ownership: borrows `leadership`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.1.
+/// Ownership: borrows `leadership`; returns 0 if it is NULL. Threads: any. Errors: none.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_leadership_token(leadership: *const gocore_etcd_leadership) -> i64 {
     read_handle_or(leadership, 0, |leadership| leadership.0.token)
@@ -61,7 +60,7 @@ pub extern "C" fn gocore_etcd_leadership_token(leadership: *const gocore_etcd_le
 /// Whether this leadership is held. This is a wait-free read that compares clocks itself. Once false, it stays false.
 ///
 /// Ownership: borrows `leadership`; returns false if it is NULL. Threads: any; never waits. Errors: none; false in a
-/// forked child. Since 0.1.
+/// forked child.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_leadership_is_leader(leadership: *const gocore_etcd_leadership) -> bool {
     read_handle_or(leadership, false, |leadership| leadership.0.is_held("leadership.is_leader"))
@@ -70,7 +69,7 @@ pub extern "C" fn gocore_etcd_leadership_is_leader(leadership: *const gocore_etc
 /// For how many milliseconds it stays held if etcd confirms no further renewal, as gocore_etcd_lock_remaining.
 ///
 /// Ownership: borrows `leadership`; returns 0 if it is NULL. Threads: any; never waits. Errors: none; 0 in a forked
-/// child. Since 0.3.
+/// child.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_leadership_remaining(leadership: *const gocore_etcd_leadership) -> i64 {
     read_handle_or(leadership, 0, |leadership| leadership.0.remaining("leadership.remaining"))
@@ -80,7 +79,7 @@ pub extern "C" fn gocore_etcd_leadership_remaining(leadership: *const gocore_etc
 /// gocore_etcd_leadership_resign has released it.
 ///
 /// Ownership: borrows `leadership`; returns 0 if it is NULL. Threads: any; never waits. Errors: none; 0 in a forked
-/// child. Since 0.2.
+/// child.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_leadership_loss_reason(leadership: *const gocore_etcd_leadership) -> i32 {
     read_handle_or(leadership, 0, |leadership| loss::loss_reason("leadership.loss_reason", &leadership.0.shared))
@@ -91,7 +90,7 @@ pub extern "C" fn gocore_etcd_leadership_loss_reason(leadership: *const gocore_e
 /// The result, `timeout_ms` and `cancel` are those of gocore_etcd_lock_wait_lost.
 ///
 /// Ownership: borrows `leadership`, which another thread may free meanwhile; the caller frees `*err`. Threads: any;
-/// blocks. Errors: INVALID_ARGUMENT; CANCELLED. Since 0.1.
+/// blocks. Errors: INVALID_ARGUMENT; CANCELLED.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_leadership_wait_lost(
     leadership: *mut gocore_etcd_leadership,
@@ -111,7 +110,7 @@ pub extern "C" fn gocore_etcd_leadership_wait_lost(
 ///
 /// Ownership: borrows `leadership`; the caller frees `*err`. Threads: any; blocks. Errors: those of any request; LOST
 /// if this leadership is no longer held. If gocore_etcd_error_maybe_applied is true, others may see the new identity
-/// now or later, until the next proclamation succeeds. Since 0.1.
+/// now or later, until the next proclamation succeeds.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_leadership_proclaim(
     leadership: *mut gocore_etcd_leadership,
@@ -135,7 +134,7 @@ pub extern "C" fn gocore_etcd_leadership_proclaim(
 /// `timeout_ms`: at most the client's request timeout, which 0 selects.
 ///
 /// Ownership: borrows `leadership`; the caller frees `*err`. Threads: any; blocks for one request. Errors: those of any
-/// request; LOST if it had been lost before. After an outage, the leadership is released in the background. Since 0.1.
+/// request; LOST if it had been lost before. After an outage, the leadership is released in the background.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_leadership_resign(
     leadership: *mut gocore_etcd_leadership,
@@ -159,7 +158,7 @@ pub extern "C" fn gocore_etcd_leadership_resign(
 /// `timeout_ms`: at most the client's request timeout, which 0 selects. Cost: one request, no proposal.
 ///
 /// Ownership: borrows `leadership`; the caller frees `*leader` and `*err`. Threads: any; blocks. Errors: those of
-/// gocore_etcd_election_leader. Since 0.1.
+/// gocore_etcd_election_leader.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_leadership_leader(
     leadership: *mut gocore_etcd_leadership,
@@ -187,7 +186,7 @@ pub extern "C" fn gocore_etcd_leadership_leader(
 /// `options` may be NULL. `timeout_ms`: 0 is the client's request timeout.
 ///
 /// Ownership: borrows `leadership`; the caller frees `*err`. Threads: any; blocks for one request. Errors: those of
-/// gocore_etcd_lock_put, so LOST if the leadership is not held. Since 0.1.
+/// gocore_etcd_lock_put, so LOST if the leadership is not held.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_leadership_put(
     leadership: *mut gocore_etcd_leadership,
@@ -212,8 +211,7 @@ pub extern "C" fn gocore_etcd_leadership_put(
 /// Frees a leadership. If it is held, it is released in the background; gocore_etcd_client_close waits for that. NULL
 /// is allowed.
 ///
-/// Ownership: takes `leadership`. Threads: any; never waits. Errors: none; in a forked child it does nothing. Since
-/// 0.1.
+/// Ownership: takes `leadership`. Threads: any; never waits. Errors: none; in a forked child it does nothing.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_leadership_free(leadership: *mut gocore_etcd_leadership) {
     out::free_with_signals_blocked(leadership);

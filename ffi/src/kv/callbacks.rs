@@ -69,7 +69,7 @@ pub type gocore_etcd_kv_txn_callback = Option<
 /// Ownership: the callback owns its entry and error; `user_data` is freed by `user_free` after the callback, or before
 /// this returns an error; the caller frees `*err`. Threads: any; never waits. Errors: INVALID_ARGUMENT; CLOSED if the
 /// client is already closed; RESOURCE_EXHAUSTED if the system provides no thread. After an error the callback never
-/// runs. Since 0.2.
+/// runs.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_kv_get_async(
     client: *mut gocore_etcd_client,
@@ -95,7 +95,7 @@ pub extern "C" fn gocore_etcd_kv_get_async(
 ///
 /// Ownership: the callback owns its listing and error; `user_data` is freed by `user_free` after the callback, or
 /// before this returns an error; the caller frees `*err`. Threads: any; never waits. Errors: those of
-/// gocore_etcd_kv_get_async. Since 0.2.
+/// gocore_etcd_kv_get_async.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_kv_list_async(
     client: *mut gocore_etcd_client,
@@ -124,7 +124,7 @@ pub extern "C" fn gocore_etcd_kv_list_async(
 ///
 /// Ownership: key and value are copied; the callback owns its error; `user_data` is freed by `user_free` after the
 /// callback, or before this returns an error; the caller frees `*err`. Threads: any; never waits. Errors: those of
-/// gocore_etcd_kv_get_async. Since 0.2.
+/// gocore_etcd_kv_get_async.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_kv_put_async(
     client: *mut gocore_etcd_client,
@@ -154,7 +154,6 @@ pub extern "C" fn gocore_etcd_kv_put_async(
 ///
 /// Ownership: the callback owns its error; `user_data` is freed by `user_free` after the callback, or before this
 /// returns an error; the caller frees `*err`. Threads: any; never waits. Errors: those of gocore_etcd_kv_get_async.
-/// Since 0.2.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_kv_delete_async(
     client: *mut gocore_etcd_client,
@@ -180,7 +179,7 @@ pub extern "C" fn gocore_etcd_kv_delete_async(
 ///
 /// Ownership: `txn` is only read during the call; the callback owns its result and error; `user_data` is freed by
 /// `user_free` after the callback, or before this returns an error; the caller frees `*err`. Threads: any; never waits.
-/// Errors: those of gocore_etcd_kv_get_async. Since 0.2.
+/// Errors: those of gocore_etcd_kv_get_async.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_kv_txn_async(
     client: *mut gocore_etcd_client,

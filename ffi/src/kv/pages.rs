@@ -47,7 +47,7 @@ fn next_page(
 ///
 /// Ownership: borrows `page`; the caller frees `*next` and `*err`. Threads: any; blocks. Errors: those of any request;
 /// COMPACTED if the revision of the first page was compacted meanwhile; INVALID_ARGUMENT also if `page` is not sorted
-/// by key, because etcd can only continue after a key. Since 0.2.
+/// by key, because etcd can only continue after a key.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_kv_next_page(
     client: *mut gocore_etcd_client,
@@ -75,7 +75,7 @@ pub extern "C" fn gocore_etcd_kv_next_page(
 ///
 /// Ownership: `page` is only read during the call; the callback owns its listing and error; `user_data` is freed by
 /// `user_free` after the callback, or before this returns an error; the caller frees `*err`. Threads: any; never waits.
-/// Errors: those of gocore_etcd_kv_get_async. Since 0.2.
+/// Errors: those of gocore_etcd_kv_get_async.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_kv_next_page_async(
     client: *mut gocore_etcd_client,

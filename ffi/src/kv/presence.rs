@@ -47,7 +47,7 @@ fn wait_for(
 /// `options` may be NULL. `timeout_ms`: 0 is the client's request timeout.
 ///
 /// Ownership: the caller frees `*err`. Threads: any; blocks. Errors: as for gocore_etcd_kv_put; PERMISSION_DENIED also
-/// if the user may not read the key. Since 0.3.
+/// if the user may not read the key.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_kv_put_if_absent(
     client: *mut gocore_etcd_client,
@@ -78,7 +78,6 @@ pub extern "C" fn gocore_etcd_kv_put_if_absent(
 ///
 /// Ownership: the callback owns its error; `user_data` is freed by `user_free` after the callback, or before this
 /// returns an error; the caller frees `*err`. Threads: any; never waits. Errors: those of gocore_etcd_kv_get_async.
-/// Since 0.3.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_kv_put_if_absent_async(
     client: *mut gocore_etcd_client,
@@ -107,7 +106,7 @@ pub extern "C" fn gocore_etcd_kv_put_if_absent_async(
 /// client's request timeout. `cancel` may be NULL. Cost: one request and a watch.
 ///
 /// Ownership: the caller frees `*entry` and `*err`. Threads: any; blocks. Errors: those of any request;
-/// DEADLINE_EXCEEDED if the key has not appeared in time, or etcd did not answer; CANCELLED. Since 0.3.
+/// DEADLINE_EXCEEDED if the key has not appeared in time, or etcd did not answer; CANCELLED.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_kv_wait_for(
     client: *mut gocore_etcd_client,
@@ -135,7 +134,7 @@ pub extern "C" fn gocore_etcd_kv_wait_for(
 ///
 /// Ownership: the callback owns its entry and error; `user_data` is freed by `user_free` after the callback, or before
 /// this returns an error; the caller frees `*err`. Threads: any; never waits. Errors: those of
-/// gocore_etcd_kv_get_async. Since 0.3.
+/// gocore_etcd_kv_get_async.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_kv_wait_for_async(
     client: *mut gocore_etcd_client,

@@ -74,7 +74,7 @@ fn delete(
 /// `options` may be NULL. `timeout_ms`: 0 is the client's request timeout.
 ///
 /// Ownership: the caller frees `*prev_kv` and `*err`. Threads: any; blocks. Errors: as for gocore_etcd_kv_put;
-/// PERMISSION_DENIED also if the user may write the key but not read it: nothing is written then. Since 0.2.
+/// PERMISSION_DENIED also if the user may write the key but not read it: nothing is written then.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_kv_put_with_prev(
     client: *mut gocore_etcd_client,
@@ -110,7 +110,7 @@ pub extern "C" fn gocore_etcd_kv_put_with_prev(
 ///
 /// Ownership: key and value are copied; the callback owns its entry and error; `user_data` is freed by `user_free`
 /// after the callback, or before this returns an error; the caller frees `*err`. Threads: any; never waits. Errors:
-/// those of gocore_etcd_kv_get_async. Since 0.2.
+/// those of gocore_etcd_kv_get_async.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_kv_put_with_prev_async(
     client: *mut gocore_etcd_client,
@@ -138,7 +138,7 @@ pub extern "C" fn gocore_etcd_kv_put_with_prev_async(
 /// `options` may be NULL, and is as for gocore_etcd_kv_delete. `timeout_ms`: 0 is the client's request timeout.
 ///
 /// Ownership: the caller frees `*deleted` and `*err`. Threads: any; blocks. Errors: as for gocore_etcd_kv_delete;
-/// PERMISSION_DENIED also if the user may write the keys but not read them: nothing is deleted then. Since 0.2.
+/// PERMISSION_DENIED also if the user may write the keys but not read them: nothing is deleted then.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_kv_delete_with_prev(
     client: *mut gocore_etcd_client,
@@ -167,7 +167,7 @@ pub extern "C" fn gocore_etcd_kv_delete_with_prev(
 ///
 /// Ownership: the callback owns its listing and error; `user_data` is freed by `user_free` after the callback, or
 /// before this returns an error; the caller frees `*err`. Threads: any; never waits. Errors: those of
-/// gocore_etcd_kv_get_async. Since 0.2.
+/// gocore_etcd_kv_get_async.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_kv_delete_with_prev_async(
     client: *mut gocore_etcd_client,
@@ -193,7 +193,6 @@ pub extern "C" fn gocore_etcd_kv_delete_with_prev_async(
 /// `options` may be NULL, and is as for gocore_etcd_kv_delete. `timeout_ms`: 0 is the client's request timeout.
 ///
 /// Ownership: the caller frees `*deleted` and `*err`. Threads: any; blocks. Errors: as for gocore_etcd_kv_delete.
-/// Since 0.4.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_kv_delete_with_revision(
     client: *mut gocore_etcd_client,
@@ -222,7 +221,7 @@ pub extern "C" fn gocore_etcd_kv_delete_with_revision(
 ///
 /// Ownership: the callback owns its listing and error; `user_data` is freed by `user_free` after the callback, or
 /// before this returns an error; the caller frees `*err`. Threads: any; never waits. Errors: those of
-/// gocore_etcd_kv_get_async. Since 0.4.
+/// gocore_etcd_kv_get_async.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_kv_delete_with_revision_async(
     client: *mut gocore_etcd_client,

@@ -101,7 +101,7 @@ fn change_async(
 /// The key. `*len` (which may be NULL) is its length. Not NUL-terminated.
 ///
 /// Ownership: bytes that live as long as `publication`; NULL and 0 if `publication` is NULL. Threads: any. Errors:
-/// none. Since 0.3.
+/// none.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_publication_key(
     publication: *const gocore_etcd_publication,
@@ -116,7 +116,7 @@ pub extern "C" fn gocore_etcd_publication_key(
 /// The id of the key's current lease. It can change when the key is written again, and is 0 before the first write.
 ///
 /// Ownership: borrows `publication`; returns 0 if it is NULL. Threads: any; never waits. Errors: none; 0 in a forked
-/// child. Since 0.3.
+/// child.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_publication_lease_id(publication: *const gocore_etcd_publication) -> i64 {
     read(publication, Publication::lease_id)
@@ -125,7 +125,7 @@ pub extern "C" fn gocore_etcd_publication_lease_id(publication: *const gocore_et
 /// The current state, as that of a registration: one of GOCORE_ETCD_REGISTRATION_….
 ///
 /// Ownership: borrows `publication`; returns 0 if it is NULL. Threads: any; never waits. Errors: none; 0 in a forked
-/// child. Since 0.3.
+/// child.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_publication_state(publication: *const gocore_etcd_publication) -> i32 {
     read(publication, |publication| publication.state() as i32)
@@ -136,7 +136,7 @@ pub extern "C" fn gocore_etcd_publication_state(publication: *const gocore_etcd_
 ///
 /// Ownership: borrows `publication`, which it does not keep published; the caller frees `*subscription` (which ends it)
 /// and `*err`; `user_data` is freed by `user_free`. Threads: any; never waits. Errors: INVALID_ARGUMENT;
-/// RESOURCE_EXHAUSTED if the system provides no thread. After an error the callback never runs. Since 0.3.
+/// RESOURCE_EXHAUSTED if the system provides no thread. After an error the callback never runs.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_publication_on_state(
     publication: *mut gocore_etcd_publication,
@@ -165,7 +165,7 @@ pub extern "C" fn gocore_etcd_publication_on_state(
 ///
 /// Ownership: borrows `publication`; the caller frees `*err`. Threads: any; blocks for one request. Errors:
 /// those of any request; after DEADLINE_EXCEEDED, the change is kept and written as soon as etcd answers; CONFLICT if
-/// another process has taken over the key; CLOSED if it was unpublished. Since 0.3.
+/// another process has taken over the key; CLOSED if it was unpublished.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_publication_update(
     publication: *mut gocore_etcd_publication,
@@ -185,7 +185,7 @@ pub extern "C" fn gocore_etcd_publication_update(
 /// Ownership: borrows `publication`, which the caller must still free and may free at once; the callback owns its
 /// error; `user_data` is freed by `user_free` after the callback, or before this returns an error; the caller frees
 /// `*err`. Threads: any; never waits. Errors: INVALID_ARGUMENT: nothing changes; RESOURCE_EXHAUSTED if the system
-/// provides no thread. After an error the callback never runs. Since 0.3.
+/// provides no thread. After an error the callback never runs.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_publication_update_async(
     publication: *mut gocore_etcd_publication,
@@ -206,7 +206,7 @@ pub extern "C" fn gocore_etcd_publication_update_async(
 /// `timeout_ms`: at most the client's request timeout, which 0 selects.
 ///
 /// Ownership: borrows `publication`; the caller frees `*err`. Threads: any; blocks for one request. Errors:
-/// those of gocore_etcd_publication_update. Since 0.3.
+/// those of gocore_etcd_publication_update.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_publication_pause(
     publication: *mut gocore_etcd_publication,
@@ -224,7 +224,7 @@ pub extern "C" fn gocore_etcd_publication_pause(
 /// Ownership: borrows `publication`, which the caller must still free and may free at once; the callback owns its
 /// error; `user_data` is freed by `user_free` after the callback, or before this returns an error; the caller frees
 /// `*err`. Threads: any; never waits. Errors: INVALID_ARGUMENT: nothing changes; RESOURCE_EXHAUSTED if the system
-/// provides no thread. After an error the callback never runs. Since 0.3.
+/// provides no thread. After an error the callback never runs.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_publication_pause_async(
     publication: *mut gocore_etcd_publication,
@@ -243,7 +243,7 @@ pub extern "C" fn gocore_etcd_publication_pause_async(
 /// `timeout_ms`: at most the client's request timeout, which 0 selects.
 ///
 /// Ownership: borrows `publication`; the caller frees `*err`. Threads: any; blocks for one request. Errors:
-/// those of gocore_etcd_publication_update. Since 0.3.
+/// those of gocore_etcd_publication_update.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_publication_resume(
     publication: *mut gocore_etcd_publication,
@@ -261,7 +261,7 @@ pub extern "C" fn gocore_etcd_publication_resume(
 /// Ownership: borrows `publication`, which the caller must still free and may free at once; the callback owns its
 /// error; `user_data` is freed by `user_free` after the callback, or before this returns an error; the caller frees
 /// `*err`. Threads: any; never waits. Errors: INVALID_ARGUMENT: nothing changes; RESOURCE_EXHAUSTED if the system
-/// provides no thread. After an error the callback never runs. Since 0.3.
+/// provides no thread. After an error the callback never runs.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_publication_resume_async(
     publication: *mut gocore_etcd_publication,
@@ -281,7 +281,7 @@ pub extern "C" fn gocore_etcd_publication_resume_async(
 ///
 /// Ownership: borrows `publication`; the caller frees `*err`. Threads: any; blocks for one request. Errors:
 /// INVALID_ARGUMENT; DEADLINE_EXCEEDED if etcd is unavailable: the removal continues in the background, and the lease
-/// ends by itself after its TTL. Since 0.3.
+/// ends by itself after its TTL.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_publication_unpublish(
     publication: *mut gocore_etcd_publication,
@@ -299,7 +299,7 @@ pub extern "C" fn gocore_etcd_publication_unpublish(
 /// Ownership: borrows `publication`, which the caller must still free and may free at once; the callback owns its
 /// error; `user_data` is freed by `user_free` after the callback, or before this returns an error; the caller frees
 /// `*err`. Threads: any; never waits. Errors: INVALID_ARGUMENT: nothing changes; RESOURCE_EXHAUSTED if the system
-/// provides no thread. After an error the callback never runs. Since 0.3.
+/// provides no thread. After an error the callback never runs.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_publication_unpublish_async(
     publication: *mut gocore_etcd_publication,
@@ -316,8 +316,7 @@ pub extern "C" fn gocore_etcd_publication_unpublish_async(
 /// Frees a publication. If the key is still published, it is removed in the background; gocore_etcd_client_close waits
 /// for that. NULL is allowed.
 ///
-/// Ownership: takes `publication`. Threads: any; never waits. Errors: none; in a forked child it does nothing. Since
-/// 0.3.
+/// Ownership: takes `publication`. Threads: any; never waits. Errors: none; in a forked child it does nothing.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_publication_free(publication: *mut gocore_etcd_publication) {
     out::free_with_signals_blocked(publication);

@@ -72,7 +72,7 @@ fn publish(
 /// Cost: two requests; then one message every third of the TTL.
 ///
 /// Ownership: the caller frees `*publication` and `*err`. Threads: any; blocks for a few requests. Errors:
-/// those of any request; ALREADY_EXISTS if `exclusive` is set and the key exists. Since 0.3.
+/// those of any request; ALREADY_EXISTS if `exclusive` is set and the key exists.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_kv_publish(
     client: *mut gocore_etcd_client,
@@ -113,7 +113,7 @@ pub type gocore_etcd_publication_callback = Option<
 ///
 /// Ownership: the callback owns its publication and error; `user_data` is freed by `user_free` after the callback, or
 /// before this returns an error; the caller frees `*err`. Threads: any; never waits. Errors: those of
-/// gocore_etcd_kv_get_async. Since 0.3.
+/// gocore_etcd_kv_get_async.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_kv_publish_async(
     client: *mut gocore_etcd_client,

@@ -59,10 +59,10 @@ pub const GOCORE_ETCD_OP_DELETE: i32 = 3;
 /// applies to its guards too, so put guards on the outer one.
 pub const GOCORE_ETCD_OP_TXN: i32 = 4;
 /// As GOCORE_ETCD_OP_PUT, with the same fields. The result has one entry, the key as it was before, or none if it did
-/// not exist. The user needs the permission to read the key too. Since 0.4.
+/// not exist. The user needs the permission to read the key too.
 pub const GOCORE_ETCD_OP_PUT_WITH_PREV: i32 = 5;
 /// As GOCORE_ETCD_OP_DELETE, with the same fields. The entries of the result are the deleted keys with their last
-/// values. The user needs the permission to read the keys too. Since 0.4.
+/// values. The user needs the permission to read the keys too.
 pub const GOCORE_ETCD_OP_DELETE_WITH_PREV: i32 = 6;
 
 /// How deep transactions may be nested.
@@ -155,7 +155,7 @@ unsafe impl VersionedStruct for gocore_etcd_txn {
 ///
 /// Ownership: the caller frees `*result` and `*err`; `txn` is only read during the call. Threads: any; blocks. Errors:
 /// those of any request; LOST, as the section "Guards" describes; NOT_FOUND if the lease of a put
-/// does not exist; COMPACTED if the revision of a read was compacted. Since 0.1.
+/// does not exist; COMPACTED if the revision of a read was compacted.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_kv_txn(
     client: *mut gocore_etcd_client,

@@ -57,8 +57,7 @@ fn read<R: Copy>(view: *const gocore_etcd_kv_view, default: R, select: impl FnOn
 /// `options` may be NULL: then it is this one key. Only its fields `scope` and `end` can be used. Cost: that of a
 /// watch.
 ///
-/// Ownership: the caller frees `*view` and `*err`. Threads: any; never waits. Errors: INVALID_ARGUMENT; CLOSED. Since
-/// 0.3.
+/// Ownership: the caller frees `*view` and `*err`. Threads: any; never waits. Errors: INVALID_ARGUMENT; CLOSED.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_kv_view_new(
     client: *mut gocore_etcd_client,
@@ -89,7 +88,7 @@ pub extern "C" fn gocore_etcd_kv_view_new(
 /// Reads one key from the view. `*entry` is the entry, or NULL if the view does not have the key. Both are
 /// GOCORE_ETCD_STATUS_OK.
 ///
-/// Ownership: the caller frees `*entry` and `*err`. Threads: any; never waits. Errors: INVALID_ARGUMENT. Since 0.3.
+/// Ownership: the caller frees `*entry` and `*err`. Threads: any; never waits. Errors: INVALID_ARGUMENT.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_kv_view_get(
     view: *const gocore_etcd_kv_view,
@@ -111,7 +110,7 @@ pub extern "C" fn gocore_etcd_kv_view_get(
 /// A copy of all keys of the view at one revision, sorted by key. Empty before the first read.
 ///
 /// Ownership: the caller frees the result with gocore_etcd_kv_listing_free; it outlives `view`; NULL if `view` is NULL.
-/// Threads: any; never waits. Errors: none; NULL in a forked child. Since 0.3.
+/// Threads: any; never waits. Errors: none; NULL in a forked child.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_kv_view_list(view: *const gocore_etcd_kv_view) -> *mut gocore_etcd_kv_listing {
     read(view, ptr::null_mut(), |view| out::into_raw(view.list().into()))
@@ -120,7 +119,6 @@ pub extern "C" fn gocore_etcd_kv_view_list(view: *const gocore_etcd_kv_view) -> 
 /// The number of keys in the view.
 ///
 /// Ownership: borrows `view`; returns 0 if it is NULL. Threads: any; never waits. Errors: none; 0 in a forked child.
-/// Since 0.3.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_kv_view_len(view: *const gocore_etcd_kv_view) -> usize {
     read(view, 0, KvView::len)
@@ -129,7 +127,6 @@ pub extern "C" fn gocore_etcd_kv_view_len(view: *const gocore_etcd_kv_view) -> u
 /// The revision of the store up to which the view contains all changes of its range. 0 before the first read.
 ///
 /// Ownership: borrows `view`; returns 0 if it is NULL. Threads: any; never waits. Errors: none; 0 in a forked child.
-/// Since 0.3.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_kv_view_revision(view: *const gocore_etcd_kv_view) -> i64 {
     read(view, 0, KvView::revision)
@@ -138,7 +135,6 @@ pub extern "C" fn gocore_etcd_kv_view_revision(view: *const gocore_etcd_kv_view)
 /// For how many milliseconds changes may have been missing from the view, as gocore_etcd_service_view_age counts them.
 ///
 /// Ownership: borrows `view`; returns 0 if it is NULL. Threads: any; never waits. Errors: none; 0 in a forked child.
-/// Since 0.3.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_kv_view_age(view: *const gocore_etcd_kv_view) -> i64 {
     read(view, 0, |view| ceil_milliseconds(view.age()))
@@ -151,7 +147,7 @@ pub extern "C" fn gocore_etcd_kv_view_age(view: *const gocore_etcd_kv_view) -> i
 ///
 /// Ownership: borrows `view`, which another thread may free meanwhile; the caller frees `*err`. Threads: any; blocks.
 /// Errors: INVALID_ARGUMENT; DEADLINE_EXCEEDED; CANCELLED; PERMISSION_DENIED, UNAUTHENTICATED while etcd denies access
-/// to the range: the view keeps trying; CLOSED. Since 0.3.
+/// to the range: the view keeps trying; CLOSED.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_kv_view_wait_synced(
     view: *mut gocore_etcd_kv_view,
@@ -184,7 +180,7 @@ pub type gocore_etcd_kv_view_callback =
 ///
 /// Ownership: borrows `view`; the caller frees `*subscription` (which ends it) and `*err`; `user_data` is freed by
 /// `user_free`. Threads: any; never waits. Errors: INVALID_ARGUMENT; RESOURCE_EXHAUSTED if the system provides no
-/// thread. After an error the callback never runs. Since 0.3.
+/// thread. After an error the callback never runs.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_kv_view_on_change(
     view: *mut gocore_etcd_kv_view,
@@ -215,7 +211,7 @@ pub extern "C" fn gocore_etcd_kv_view_on_change(
 
 /// Frees a view. It ends when its subscriptions have ended too. NULL is allowed.
 ///
-/// Ownership: takes `view`. Threads: any; never waits. Errors: none; in a forked child it does nothing. Since 0.3.
+/// Ownership: takes `view`. Threads: any; never waits. Errors: none; in a forked child it does nothing.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_kv_view_free(view: *mut gocore_etcd_kv_view) {
     out::free_with_signals_blocked(view);

@@ -134,7 +134,7 @@ fn revoke(op: &'static str, client: &ClientShared, id: i64, timeout_ms: i64) -> 
 /// request timeout. Cost: one request, one proposal.
 ///
 /// Ownership: the caller frees `*err`. Threads: any; blocks. Errors: those of any request; INVALID_ARGUMENT for a
-/// `ttl_ms` of 0. After an error, a lease that may have been granted is revoked in the background. Since 0.2.
+/// `ttl_ms` of 0. After an error, a lease that may have been granted is revoked in the background.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_leases_grant(
     client: *mut gocore_etcd_client,
@@ -161,7 +161,7 @@ pub extern "C" fn gocore_etcd_leases_grant(
 /// `timeout_ms`: 0 is the client's request timeout. Cost: a stream with one message in each direction, no proposal.
 ///
 /// Ownership: the caller frees `*err`. Threads: any; blocks. Errors: those of any request; NOT_FOUND if the lease does
-/// not exist (any more). Since 0.2.
+/// not exist (any more).
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_leases_renew(
     client: *mut gocore_etcd_client,
@@ -186,7 +186,7 @@ pub extern "C" fn gocore_etcd_leases_renew(
 /// `options` may be NULL. `timeout_ms`: 0 is the client's request timeout. Cost: one request, no proposal.
 ///
 /// Ownership: the caller frees `*info` and `*err`. Threads: any; blocks. Errors: those of any request;
-/// PERMISSION_DENIED if the user may not read one of the keys. Since 0.2.
+/// PERMISSION_DENIED if the user may not read one of the keys.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_leases_time_to_live(
     client: *mut gocore_etcd_client,
@@ -212,7 +212,7 @@ pub extern "C" fn gocore_etcd_leases_time_to_live(
 ///
 /// `timeout_ms`: 0 is the client's request timeout. Cost: one request, one proposal.
 ///
-/// Ownership: the caller frees `*err`. Threads: any; blocks. Errors: those of any request. Since 0.2.
+/// Ownership: the caller frees `*err`. Threads: any; blocks. Errors: those of any request.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_leases_revoke(
     client: *mut gocore_etcd_client,
@@ -236,7 +236,6 @@ pub extern "C" fn gocore_etcd_leases_revoke(
 ///
 /// Ownership: the callback owns its error; `user_data` is freed by `user_free` after the callback, or before this
 /// returns an error; the caller frees `*err`. Threads: any; never waits. Errors: those of gocore_etcd_kv_get_async.
-/// Since 0.2.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_leases_grant_async(
     client: *mut gocore_etcd_client,
@@ -261,7 +260,6 @@ pub extern "C" fn gocore_etcd_leases_grant_async(
 ///
 /// Ownership: the callback owns its error; `user_data` is freed by `user_free` after the callback, or before this
 /// returns an error; the caller frees `*err`. Threads: any; never waits. Errors: those of gocore_etcd_kv_get_async.
-/// Since 0.2.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_leases_renew_async(
     client: *mut gocore_etcd_client,
@@ -287,7 +285,7 @@ pub extern "C" fn gocore_etcd_leases_renew_async(
 ///
 /// Ownership: the callback owns its result and error; `user_data` is freed by `user_free` after the callback, or before
 /// this returns an error; the caller frees `*err`. Threads: any; never waits. Errors: those of
-/// gocore_etcd_kv_get_async. Since 0.2.
+/// gocore_etcd_kv_get_async.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_leases_time_to_live_async(
     client: *mut gocore_etcd_client,
@@ -314,7 +312,6 @@ pub extern "C" fn gocore_etcd_leases_time_to_live_async(
 ///
 /// Ownership: the callback owns its error; `user_data` is freed by `user_free` after the callback, or before this
 /// returns an error; the caller frees `*err`. Threads: any; never waits. Errors: those of gocore_etcd_kv_get_async.
-/// Since 0.2.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_leases_revoke_async(
     client: *mut gocore_etcd_client,
@@ -334,7 +331,7 @@ pub extern "C" fn gocore_etcd_leases_revoke_async(
 
 /// How long the lease still lives if it is not renewed, in milliseconds. etcd counts whole seconds.
 ///
-/// Ownership: borrows `info`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.2.
+/// Ownership: borrows `info`; returns 0 if it is NULL. Threads: any. Errors: none.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_lease_info_ttl_ms(info: *const gocore_etcd_lease_info) -> i64 {
     read_handle_or(info, 0, |info| as_ms(info.0.ttl))
@@ -342,7 +339,7 @@ pub extern "C" fn gocore_etcd_lease_info_ttl_ms(info: *const gocore_etcd_lease_i
 
 /// The TTL that the server has granted, in milliseconds. Each renewal starts it again.
 ///
-/// Ownership: borrows `info`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.2.
+/// Ownership: borrows `info`; returns 0 if it is NULL. Threads: any. Errors: none.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_lease_info_granted_ttl_ms(info: *const gocore_etcd_lease_info) -> i64 {
     read_handle_or(info, 0, |info| as_ms(info.0.granted_ttl))
@@ -350,7 +347,7 @@ pub extern "C" fn gocore_etcd_lease_info_granted_ttl_ms(info: *const gocore_etcd
 
 /// The number of keys under the lease. 0 if they were not requested.
 ///
-/// Ownership: borrows `info`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.2.
+/// Ownership: borrows `info`; returns 0 if it is NULL. Threads: any. Errors: none.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_lease_info_keys_len(info: *const gocore_etcd_lease_info) -> usize {
     read_handle_or(info, 0, |info| info.0.keys.len())
@@ -358,7 +355,7 @@ pub extern "C" fn gocore_etcd_lease_info_keys_len(info: *const gocore_etcd_lease
 
 /// The key at `index`, or NULL beyond the last. `*len` (which may be NULL) is its length. Not NUL-terminated.
 ///
-/// Ownership: bytes that live as long as `info`; NULL and 0 if `info` is NULL. Threads: any. Errors: none. Since 0.2.
+/// Ownership: bytes that live as long as `info`; NULL and 0 if `info` is NULL. Threads: any. Errors: none.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_lease_info_key(
     info: *const gocore_etcd_lease_info,
@@ -372,7 +369,7 @@ pub extern "C" fn gocore_etcd_lease_info_key(
 
 /// Frees what gocore_etcd_leases_time_to_live returned. NULL is allowed.
 ///
-/// Ownership: takes `info`. Threads: any. Errors: none. Since 0.2.
+/// Ownership: takes `info`. Threads: any. Errors: none.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_lease_info_free(info: *mut gocore_etcd_lease_info) {
     out::free(info);

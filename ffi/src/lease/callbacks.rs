@@ -35,7 +35,7 @@ pub type gocore_etcd_lease_callback = Option<
 ///
 /// Ownership: the callback owns its lease and error; `user_data` is freed by `user_free` after the callback, or before
 /// this returns an error; the caller frees `*err`. Threads: any; never waits. Errors: those of
-/// gocore_etcd_kv_get_async. Since 0.2.
+/// gocore_etcd_kv_get_async.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_lease_grant_async(
     client: *mut gocore_etcd_client,
@@ -71,7 +71,7 @@ pub extern "C" fn gocore_etcd_lease_grant_async(
 ///
 /// Ownership: borrows `lease`, which the caller must still free and may free at once; the callback owns its error;
 /// `user_data` is freed by `user_free` after the callback, or before this returns an error; the caller frees `*err`.
-/// Threads: any; never waits. Errors: those of gocore_etcd_lock_unlock_async. Since 0.2.
+/// Threads: any; never waits. Errors: those of gocore_etcd_lock_unlock_async.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_lease_release_async(
     lease: *mut gocore_etcd_lease,
@@ -94,7 +94,7 @@ pub extern "C" fn gocore_etcd_lease_release_async(
 ///
 /// Ownership: the caller frees `*subscription` (which ends it) and `*err`; `user_data` is freed by `user_free`.
 /// Threads: any; never waits. The subscription does not keep the lease alive. Errors: INVALID_ARGUMENT;
-/// RESOURCE_EXHAUSTED if the system provides no thread. After an error the callback never runs. Since 0.2.
+/// RESOURCE_EXHAUSTED if the system provides no thread. After an error the callback never runs.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_lease_on_lost(
     lease: *mut gocore_etcd_lease,

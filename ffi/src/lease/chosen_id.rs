@@ -26,7 +26,7 @@ fn grant(op: &'static str, client: &ClientShared, id: i64, ttl_ms: i64, timeout_
 /// Grants a lease with the given `id`. The cost and the other parameters are those of gocore_etcd_leases_grant.
 ///
 /// Ownership: the caller frees `*err`. Threads: any; blocks. Errors: those of any request; ALREADY_EXISTS if the id was
-/// taken before this call: that lease is unchanged; INVALID_ARGUMENT if `id` or `ttl_ms` is not above 0. Since 0.4.
+/// taken before this call: that lease is unchanged; INVALID_ARGUMENT if `id` or `ttl_ms` is not above 0.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_leases_grant_with_id(
     client: *mut gocore_etcd_client,
@@ -51,7 +51,6 @@ pub extern "C" fn gocore_etcd_leases_grant_with_id(
 ///
 /// Ownership: the callback owns its error; `user_data` is freed by `user_free` after the callback, or before this
 /// returns an error; the caller frees `*err`. Threads: any; never waits. Errors: those of gocore_etcd_kv_get_async.
-/// Since 0.4.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_leases_grant_with_id_async(
     client: *mut gocore_etcd_client,

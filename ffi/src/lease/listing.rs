@@ -44,7 +44,7 @@ fn list(op: &'static str, client: &ClientShared, timeout_ms: i64) -> Result<Requ
 /// `timeout_ms`: 0 is the client's request timeout. Cost: one request, no proposal.
 ///
 /// Ownership: the caller frees `*listing` and `*err`. Threads: any; blocks. Errors: those of any request;
-/// PERMISSION_DENIED if the user may not read the keys of the leases. Since 0.3.
+/// PERMISSION_DENIED if the user may not read the keys of the leases.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_leases_list(
     client: *mut gocore_etcd_client,
@@ -69,7 +69,7 @@ pub extern "C" fn gocore_etcd_leases_list(
 ///
 /// Ownership: the callback owns its result and error; `user_data` is freed by `user_free` after the callback, or before
 /// this returns an error; the caller frees `*err`. Threads: any; never waits. Errors: those of
-/// gocore_etcd_kv_get_async. Since 0.3.
+/// gocore_etcd_kv_get_async.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_leases_list_async(
     client: *mut gocore_etcd_client,
@@ -88,7 +88,7 @@ pub extern "C" fn gocore_etcd_leases_list_async(
 
 /// The number of leases.
 ///
-/// Ownership: borrows `listing`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.3.
+/// Ownership: borrows `listing`; returns 0 if it is NULL. Threads: any. Errors: none.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_lease_listing_len(listing: *const gocore_etcd_lease_listing) -> usize {
     read_handle_or(listing, 0, |listing| listing.0.len())
@@ -96,7 +96,7 @@ pub extern "C" fn gocore_etcd_lease_listing_len(listing: *const gocore_etcd_leas
 
 /// The id at `index`, or 0 beyond the last.
 ///
-/// Ownership: borrows `listing`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.3.
+/// Ownership: borrows `listing`; returns 0 if it is NULL. Threads: any. Errors: none.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_lease_listing_id(listing: *const gocore_etcd_lease_listing, index: usize) -> i64 {
     read_handle_or(listing, 0, |listing| listing.0.get(index).copied().unwrap_or(0))
@@ -104,7 +104,7 @@ pub extern "C" fn gocore_etcd_lease_listing_id(listing: *const gocore_etcd_lease
 
 /// Frees `listing`. NULL is allowed.
 ///
-/// Ownership: takes `listing`. Threads: any. Errors: none. Since 0.3.
+/// Ownership: takes `listing`. Threads: any. Errors: none.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_lease_listing_free(listing: *mut gocore_etcd_lease_listing) {
     out::free(listing);

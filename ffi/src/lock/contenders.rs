@@ -51,7 +51,7 @@ impl From<Vec<Contender>> for gocore_etcd_contender_listing {
 /// `timeout_ms`: 0 is the default. Each request takes at most the client's request timeout.
 ///
 /// Ownership: the caller frees `*listing` and `*err`. Threads: any; blocks for a few requests. Errors: those of any
-/// request. Since 0.3.
+/// request.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_contenders_list(
     client: *mut gocore_etcd_client,
@@ -89,7 +89,7 @@ pub type gocore_etcd_contenders_callback = Option<
 /// Ownership: the callback owns its listing and error; `user_data` is freed by `user_free` after the callback, or
 /// before this returns an error; the caller frees `*err`. Threads: any; never waits. Errors: INVALID_ARGUMENT; CLOSED
 /// if the client is already closed; RESOURCE_EXHAUSTED if the system provides no thread. After an error the callback
-/// never runs. Since 0.3.
+/// never runs.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_contenders_list_async(
     client: *mut gocore_etcd_client,
@@ -112,7 +112,7 @@ pub extern "C" fn gocore_etcd_contenders_list_async(
 
 /// The number of contenders.
 ///
-/// Ownership: borrows `listing`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.3.
+/// Ownership: borrows `listing`; returns 0 if it is NULL. Threads: any. Errors: none.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_contender_listing_len(listing: *const gocore_etcd_contender_listing) -> usize {
     read_handle_or(listing, 0, |listing| listing.0.len())
@@ -120,7 +120,7 @@ pub extern "C" fn gocore_etcd_contender_listing_len(listing: *const gocore_etcd_
 
 /// The contender at `index`, or NULL beyond the last.
 ///
-/// Ownership: borrowed from `listing`; NULL if `listing` is NULL. Threads: any. Errors: none. Since 0.3.
+/// Ownership: borrowed from `listing`; NULL if `listing` is NULL. Threads: any. Errors: none.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_contender_listing_contender(
     listing: *const gocore_etcd_contender_listing,
@@ -131,7 +131,7 @@ pub extern "C" fn gocore_etcd_contender_listing_contender(
 
 /// Frees a listing and its contenders. NULL is allowed.
 ///
-/// Ownership: takes `listing`. Threads: any. Errors: none. Since 0.3.
+/// Ownership: takes `listing`. Threads: any. Errors: none.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_contender_listing_free(listing: *mut gocore_etcd_contender_listing) {
     out::free(listing);
@@ -139,7 +139,7 @@ pub extern "C" fn gocore_etcd_contender_listing_free(listing: *mut gocore_etcd_c
 
 /// Whether it contends in an election. False for a lock.
 ///
-/// Ownership: borrows `contender`; returns false if it is NULL. Threads: any. Errors: none. Since 0.3.
+/// Ownership: borrows `contender`; returns false if it is NULL. Threads: any. Errors: none.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_contender_is_candidate(contender: *const gocore_etcd_contender) -> bool {
     read_handle_or(contender, false, |contender| contender.value.kind == ContenderKind::Election)
@@ -147,7 +147,7 @@ pub extern "C" fn gocore_etcd_contender_is_candidate(contender: *const gocore_et
 
 /// Whether it holds the lock or leads. False if it waits.
 ///
-/// Ownership: borrows `contender`; returns false if it is NULL. Threads: any. Errors: none. Since 0.3.
+/// Ownership: borrows `contender`; returns false if it is NULL. Threads: any. Errors: none.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_contender_holds(contender: *const gocore_etcd_contender) -> bool {
     read_handle_or(contender, false, |contender| contender.value.holds)
@@ -155,7 +155,7 @@ pub extern "C" fn gocore_etcd_contender_holds(contender: *const gocore_etcd_cont
 
 /// Whether it shares the lock with other holders: a reader, or a contender whose limit of holders is above 1.
 ///
-/// Ownership: borrows `contender`; returns false if it is NULL. Threads: any. Errors: none. Since 0.3.
+/// Ownership: borrows `contender`; returns false if it is NULL. Threads: any. Errors: none.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_contender_shared(contender: *const gocore_etcd_contender) -> bool {
     read_handle_or(contender, false, |contender| contender.value.shared)
@@ -163,7 +163,7 @@ pub extern "C" fn gocore_etcd_contender_shared(contender: *const gocore_etcd_con
 
 /// The limit of simultaneous holders that it has asked for, if that is above 1. Otherwise 0.
 ///
-/// Ownership: borrows `contender`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.3.
+/// Ownership: borrows `contender`; returns 0 if it is NULL. Threads: any. Errors: none.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_contender_limit(contender: *const gocore_etcd_contender) -> i64 {
     read_handle_or(contender, 0, |contender| contender.value.limit.map_or(0, i64::from))
@@ -172,7 +172,7 @@ pub extern "C" fn gocore_etcd_contender_limit(contender: *const gocore_etcd_cont
 /// What a candidate campaigns with. Empty for locks. `*len` (which may be NULL) is its length.
 ///
 /// Ownership: a UTF-8 string that lives as long as the listing of `contender`; NULL and 0 if `contender` is NULL.
-/// Threads: any. Errors: none. Since 0.3.
+/// Threads: any. Errors: none.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_contender_identity(
     contender: *const gocore_etcd_contender,
@@ -184,7 +184,7 @@ pub extern "C" fn gocore_etcd_contender_identity(
 
 /// The fencing token that it has, or will have once it holds.
 ///
-/// Ownership: borrows `contender`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.3.
+/// Ownership: borrows `contender`; returns 0 if it is NULL. Threads: any. Errors: none.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_contender_token(contender: *const gocore_etcd_contender) -> i64 {
     read_handle_or(contender, 0, |contender| contender.value.token)
@@ -192,7 +192,7 @@ pub extern "C" fn gocore_etcd_contender_token(contender: *const gocore_etcd_cont
 
 /// The id of its lease.
 ///
-/// Ownership: borrows `contender`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.3.
+/// Ownership: borrows `contender`; returns 0 if it is NULL. Threads: any. Errors: none.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_contender_lease(contender: *const gocore_etcd_contender) -> i64 {
     read_handle_or(contender, 0, |contender| contender.value.lease)
@@ -202,7 +202,7 @@ pub extern "C" fn gocore_etcd_contender_lease(contender: *const gocore_etcd_cont
 /// (which may be NULL) is its length.
 ///
 /// Ownership: a UTF-8 string that lives as long as the listing of `contender`; NULL and 0 if `contender` is NULL.
-/// Threads: any. Errors: none. Since 0.3.
+/// Threads: any. Errors: none.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_contender_host(
     contender: *const gocore_etcd_contender,
@@ -215,7 +215,7 @@ pub extern "C" fn gocore_etcd_contender_host(
 /// The name of its program. Empty if it is unknown. `*len` (which may be NULL) is its length.
 ///
 /// Ownership: a UTF-8 string that lives as long as the listing of `contender`; NULL and 0 if `contender` is NULL.
-/// Threads: any. Errors: none. Since 0.3.
+/// Threads: any. Errors: none.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_contender_program(
     contender: *const gocore_etcd_contender,
@@ -227,7 +227,7 @@ pub extern "C" fn gocore_etcd_contender_program(
 
 /// The id of its process. 0 if it is unknown.
 ///
-/// Ownership: borrows `contender`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.3.
+/// Ownership: borrows `contender`; returns 0 if it is NULL. Threads: any. Errors: none.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_contender_pid(contender: *const gocore_etcd_contender) -> i64 {
     read_handle_or(contender, 0, |contender| contender.value.pid.into())
@@ -236,7 +236,7 @@ pub extern "C" fn gocore_etcd_contender_pid(contender: *const gocore_etcd_conten
 /// When its lease was granted, in milliseconds since 1970. 0 if it is unknown. A client's locks and leaderships of one
 /// TTL share a lease.
 ///
-/// Ownership: borrows `contender`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.3.
+/// Ownership: borrows `contender`; returns 0 if it is NULL. Threads: any. Errors: none.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_contender_since_ms(contender: *const gocore_etcd_contender) -> i64 {
     read_handle_or(contender, 0, |contender| contender.value.since.map_or(0, unix_millis))

@@ -19,7 +19,7 @@ use crate::common::lock_like::{gocore_etcd_leadership, gocore_etcd_lock};
 /// is gocore_etcd_lock_token.
 ///
 /// Ownership: the caller frees the result with gocore_etcd_string_free; NULL if `lock` is NULL. Threads: any; never
-/// waits. Errors: none. Since 0.3.
+/// waits. Errors: none.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_lock_guard_key(lock: *const gocore_etcd_lock) -> *mut c_char {
     read_handle_or(lock, ptr::null_mut(), |lock| guard_key(lock.shared().get_ignoring_fork().held.guard()))
@@ -29,7 +29,7 @@ pub extern "C" fn gocore_etcd_lock_guard_key(lock: *const gocore_etcd_lock) -> *
 /// `number` is gocore_etcd_leadership_token.
 ///
 /// Ownership: the caller frees the result with gocore_etcd_string_free; NULL if `leadership` is NULL. Threads: any;
-/// never waits. Errors: none. Since 0.3.
+/// never waits. Errors: none.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_leadership_guard_key(leadership: *const gocore_etcd_leadership) -> *mut c_char {
     read_handle_or(leadership, ptr::null_mut(), |leadership| {

@@ -105,7 +105,7 @@ impl gocore_etcd_run {
 ///
 /// Ownership: the caller frees `*run` and `*err`. Threads: any; blocks for a few requests. Errors: MALFORMED if the
 /// job's record cannot be read, or is due too far ahead; those of any request, and LOST, after which the period may
-/// count as interrupted, and runs only with `retry`. See "When something fails" in docs/jobs.md. Since 0.3.
+/// count as interrupted, and runs only with `retry`. See "When something fails" in docs/jobs.md.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_job_once(
     client: *mut gocore_etcd_client,
@@ -166,7 +166,7 @@ impl Callback<Option<gocore_etcd_run>> for OnceCallback {
 /// Ownership: the callback owns its run and error; `user_data` is freed by `user_free` after the callback, or before
 /// this returns an error; the caller frees `*err`. Threads: any; never waits. Errors: INVALID_ARGUMENT; CLOSED if the
 /// client is already closed; RESOURCE_EXHAUSTED if the system provides no thread. After an error the callback never
-/// runs. Since 0.3.
+/// runs.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_job_once_async(
     client: *mut gocore_etcd_client,
@@ -190,7 +190,7 @@ pub extern "C" fn gocore_etcd_job_once_async(
 
 /// The due time that this run is for, in milliseconds since 1970.
 ///
-/// Ownership: borrows `run`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.3.
+/// Ownership: borrows `run`; returns 0 if it is NULL. Threads: any. Errors: none.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_run_due_ms(run: *const gocore_etcd_run) -> i64 {
     read_handle_or(run, 0, |run| unix_millis(run.0.get_ignoring_fork().held.due()))
@@ -198,7 +198,7 @@ pub extern "C" fn gocore_etcd_run_due_ms(run: *const gocore_etcd_run) -> i64 {
 
 /// 1 for the first run of this due time, and more for retries.
 ///
-/// Ownership: borrows `run`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.3.
+/// Ownership: borrows `run`; returns 0 if it is NULL. Threads: any. Errors: none.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_run_attempt(run: *const gocore_etcd_run) -> i64 {
     read_handle_or(run, 0, |run| run.0.get_ignoring_fork().held.attempt().into())
@@ -207,7 +207,7 @@ pub extern "C" fn gocore_etcd_run_attempt(run: *const gocore_etcd_run) -> i64 {
 /// A handle of the run's lock, for its fencing token, guarded writes and its loss.
 ///
 /// Ownership: the caller frees the result with gocore_etcd_lock_free. A run that was not finished holds the lock until
-/// both handles are freed. NULL if `run` is NULL. Threads: any. Errors: none; NULL in a forked child. Since 0.3.
+/// both handles are freed. NULL if `run` is NULL. Threads: any. Errors: none; NULL in a forked child.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_run_lock(run: *const gocore_etcd_run) -> *mut gocore_etcd_lock {
     read_handle_or(run, ptr::null_mut(), |run| match run.0.get("job.lock") {
@@ -240,7 +240,7 @@ fn finish(
 ///
 /// Ownership: borrows `run`; the caller frees `*err`. Threads: any; blocks for two requests. Errors: those of any
 /// request; LOST if the lock was lost or released before. If the result may not have been recorded in the end, a
-/// warning is logged. Since 0.3.
+/// warning is logged.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_run_finish(
     run: *mut gocore_etcd_run,
@@ -264,7 +264,7 @@ pub extern "C" fn gocore_etcd_run_finish(
 /// Ownership: borrows `run`, which the caller must still free and may free at once; the callback owns its error;
 /// `user_data` is freed by `user_free` after the callback, or before this returns an error; the caller frees `*err`.
 /// Threads: any; never waits. Errors: INVALID_ARGUMENT; RESOURCE_EXHAUSTED if the system provides no thread. After an
-/// error the callback never runs. Since 0.3.
+/// error the callback never runs.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_run_finish_async(
     run: *mut gocore_etcd_run,
@@ -286,7 +286,7 @@ pub extern "C" fn gocore_etcd_run_finish_async(
 /// Frees a run. If it was not finished, it counts as interrupted, and its lock is released in the background once the
 /// handles from gocore_etcd_run_lock are freed too. NULL is allowed.
 ///
-/// Ownership: takes `run`. Threads: any; never waits. Errors: none; in a forked child it does nothing. Since 0.3.
+/// Ownership: takes `run`. Threads: any; never waits. Errors: none; in a forked child it does nothing.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_run_free(run: *mut gocore_etcd_run) {
     out::free_with_signals_blocked(run);

@@ -118,7 +118,7 @@ fn read<R: Copy>(
 /// The full key of the instance in etcd, for reading and watching keys.
 ///
 /// Ownership: a string that lives as long as `registration`; NULL if `registration` is NULL. Threads: any. Errors:
-/// none. Since 0.2.
+/// none.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_registration_key(registration: *const gocore_etcd_registration) -> *const c_char {
     read_handle_or(registration, ptr::null(), |registration| registration.key.as_ptr())
@@ -128,7 +128,7 @@ pub extern "C" fn gocore_etcd_registration_key(registration: *const gocore_etcd_
 /// result does not change when the registration is updated later.
 ///
 /// Ownership: the caller frees the result with gocore_etcd_instance_free; it outlives `registration`; NULL if
-/// `registration` is NULL. Threads: any; never waits. Errors: none; NULL in a forked child. Since 0.2.
+/// `registration` is NULL. Threads: any; never waits. Errors: none; NULL in a forked child.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_registration_info(
     registration: *const gocore_etcd_registration,
@@ -139,7 +139,7 @@ pub extern "C" fn gocore_etcd_registration_info(
 /// The id of the instance's current lease. It can change when the instance is written again.
 ///
 /// Ownership: borrows `registration`; returns 0 if it is NULL. Threads: any; never waits. Errors: none; 0 in a forked
-/// child. Since 0.2.
+/// child.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_registration_lease_id(registration: *const gocore_etcd_registration) -> i64 {
     read(registration, 0, Registration::lease_id)
@@ -149,7 +149,7 @@ pub extern "C" fn gocore_etcd_registration_lease_id(registration: *const gocore_
 /// for longer than the TTL sees GOCORE_ETCD_REGISTRATION_RECOVERING in its first read.
 ///
 /// Ownership: borrows `registration`; returns 0 if it is NULL. Threads: any; never waits. Errors: none; 0 in a forked
-/// child. Since 0.2.
+/// child.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_registration_state(registration: *const gocore_etcd_registration) -> i32 {
     read(registration, 0, |registration| registration.state() as i32)
@@ -162,7 +162,7 @@ pub extern "C" fn gocore_etcd_registration_state(registration: *const gocore_etc
 ///
 /// Ownership: borrows `registration`; `update` is only read during the call; the caller frees `*err`. Threads: any;
 /// blocks for one request. Errors: those of any request; after DEADLINE_EXCEEDED, the change is kept and written as
-/// soon as etcd answers; CONFLICT if another process has taken over the id; CLOSED if it was deregistered. Since 0.2.
+/// soon as etcd answers; CONFLICT if another process has taken over the id; CLOSED if it was deregistered.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_registration_update(
     registration: *mut gocore_etcd_registration,
@@ -188,7 +188,7 @@ pub extern "C" fn gocore_etcd_registration_update(
 /// already.
 ///
 /// Ownership: borrows `registration`; the caller frees `*err`. Threads: any; blocks for one request. Errors:
-/// those of gocore_etcd_registration_update. Since 0.2.
+/// those of gocore_etcd_registration_update.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_registration_pause(
     registration: *mut gocore_etcd_registration,
@@ -204,7 +204,7 @@ pub extern "C" fn gocore_etcd_registration_pause(
 /// one more if the lease has ended meanwhile.
 ///
 /// Ownership: borrows `registration`; the caller frees `*err`. Threads: any; blocks for one request. Errors:
-/// those of gocore_etcd_registration_update. Since 0.2.
+/// those of gocore_etcd_registration_update.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_registration_resume(
     registration: *mut gocore_etcd_registration,
@@ -237,7 +237,7 @@ fn set_paused(
 ///
 /// Ownership: borrows `registration`; the caller frees `*err`. Threads: any; blocks for one request. Errors:
 /// INVALID_ARGUMENT; DEADLINE_EXCEEDED if etcd is unavailable or denies the removal: that continues in the background,
-/// and the lease ends by itself after its TTL. Since 0.2.
+/// and the lease ends by itself after its TTL.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_registration_deregister(
     registration: *mut gocore_etcd_registration,
@@ -260,7 +260,7 @@ pub extern "C" fn gocore_etcd_registration_deregister(
 ///
 /// Ownership: borrows `registration`; the caller frees `*err`. Threads: any, but not inside a callback or a
 /// `user_free`; blocks. Errors: INVALID_ARGUMENT; WRONG_CONTEXT inside a callback or a `user_free`, and nothing is done
-/// then; DEADLINE_EXCEEDED if a check still runs, but no further one begins. Since 0.3.
+/// then; DEADLINE_EXCEEDED if a check still runs, but no further one begins.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_registration_cancel_wait(
     registration: *mut gocore_etcd_registration,
@@ -282,8 +282,7 @@ pub extern "C" fn gocore_etcd_registration_cancel_wait(
 /// Frees a registration. If the instance is still registered, it is deregistered in the background;
 /// gocore_etcd_client_close waits for that. No health check begins after this has returned. NULL is allowed.
 ///
-/// Ownership: takes `registration`. Threads: any; never waits. Errors: none; in a forked child it does nothing. Since
-/// 0.2.
+/// Ownership: takes `registration`. Threads: any; never waits. Errors: none; in a forked child it does nothing.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_registration_free(registration: *mut gocore_etcd_registration) {
     out::free_with_signals_blocked(registration);

@@ -77,7 +77,7 @@ fn exactly_the_functions_block_that_say_so() {
 }
 
 #[test]
-fn each_function_says_with_which_status_it_fails_and_since_when_it_is_there() {
+fn each_function_says_with_which_status_it_fails() {
     let header = Header::new(header());
     for function in &header.functions {
         let errors = required_section(function, "Errors");
@@ -90,9 +90,6 @@ fn each_function_says_with_which_status_it_fails_and_since_when_it_is_there() {
         let refers = errors.contains("those of any request") || words(errors).any(|word| header.has_function(word));
         let names_errors = refers || errors.contains("INVALID_ARGUMENT");
         assert!(names_errors || !can_fail, "{}: {errors}", function.name);
-        let since = function.doc.rsplit_once(" Since ").map(|(_, version)| version.trim_end_matches('.'));
-        let numbers = since.map(|version| version.split('.').filter(|part| part.parse::<u32>().is_ok()).count());
-        assert_eq!(numbers, Some(2), "{}: since {since:?}", function.name);
     }
 }
 

@@ -5,8 +5,8 @@ use anyhow::Result;
 use crate::item::comment;
 
 const NUMBER_COMMENT: &str = "\
-The version of this header as one number for `#if`: major * 10000 + minor * 100 + patch, so 0.10.0 is 1000. Headers
-before 0.10 lack these macros, which `#if` takes as 0. gocore_etcd_version has the version of the loaded library.";
+The version of this header as one number for `#if`: major * 10000 + minor * 100 + patch, so 0.15.0 is 1500.
+gocore_etcd_version has the version of the loaded library.";
 
 pub(crate) fn macros() -> Result<String> {
     let major: u32 = env!("CARGO_PKG_VERSION_MAJOR").parse()?;

@@ -30,7 +30,7 @@ use crate::config::manager::gocore_etcd_config_manager;
 /// Ownership: borrows `manager`; the caller frees `*err`. Threads: any; blocks, and runs the validator. Errors: those
 /// of any request; INVALID_ARGUMENT if the result is refused, or if the path leads into a scalar or beyond the end of a
 /// list; MALFORMED if the base is not valid YAML; READ_ONLY. After an error the active configuration stays, and
-/// gocore_etcd_error_maybe_applied says whether the value may be stored. Since 0.4.
+/// gocore_etcd_error_maybe_applied says whether the value may be stored.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_config_manager_set(
     manager: *mut gocore_etcd_config_manager,
@@ -54,8 +54,7 @@ pub extern "C" fn gocore_etcd_config_manager_set(
 /// `message` may be NULL. The other parameters are those of gocore_etcd_config_manager_set.
 ///
 /// Ownership: borrows `manager`; the caller frees `*err`. Threads: any; blocks, and runs the validator. Errors: those
-/// of gocore_etcd_config_manager_set; NOT_FOUND if neither the base nor the active configuration has the path. Since
-/// 0.4.
+/// of gocore_etcd_config_manager_set; NOT_FOUND if neither the base nor the active configuration has the path.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_config_manager_unset(
     manager: *mut gocore_etcd_config_manager,
@@ -81,7 +80,7 @@ pub extern "C" fn gocore_etcd_config_manager_unset(
 /// Ownership: borrows `manager`, which may be freed at once; the strings are only read during the call; the callback
 /// owns its error; `user_data` is freed by `user_free` after the callback, or before this returns an error; the caller
 /// frees `*err`. Threads: any; never waits. Errors: INVALID_ARGUMENT; RESOURCE_EXHAUSTED if the system provides no
-/// thread. After an error the callback never runs. Since 0.4.
+/// thread. After an error the callback never runs.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_config_manager_set_async(
     manager: *mut gocore_etcd_config_manager,
@@ -110,7 +109,7 @@ pub extern "C" fn gocore_etcd_config_manager_set_async(
 /// Ownership: borrows `manager`, which may be freed at once; the strings are only read during the call; the callback
 /// owns its error; `user_data` is freed by `user_free` after the callback, or before this returns an error; the caller
 /// frees `*err`. Threads: any; never waits. Errors: INVALID_ARGUMENT; RESOURCE_EXHAUSTED if the system provides no
-/// thread. After an error the callback never runs. Since 0.4.
+/// thread. After an error the callback never runs.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_config_manager_unset_async(
     manager: *mut gocore_etcd_config_manager,

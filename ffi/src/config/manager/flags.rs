@@ -50,7 +50,7 @@ impl AsRef<OsStr> for Argument<'_> {
 ///
 /// Ownership: borrows `manager`; the caller frees `*help` with gocore_etcd_string_free, and `*err`. Threads: any; never
 /// waits. Errors: INVALID_ARGUMENT, with the name of the flag if its value is missing or has another type than the
-/// default. Since 0.3.
+/// default.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_config_manager_parse_args(
     manager: *mut gocore_etcd_config_manager,

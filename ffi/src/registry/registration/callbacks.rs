@@ -24,7 +24,7 @@ use crate::registry::registration::{gocore_etcd_descriptor_update, gocore_etcd_r
 ///
 /// Ownership: borrows `registration`, which it does not keep registered; the caller frees `*subscription` (which ends
 /// it) and `*err`; `user_data` is freed by `user_free`. Threads: any; never waits. Errors: INVALID_ARGUMENT;
-/// RESOURCE_EXHAUSTED if the system provides no thread. After an error the callback never runs. Since 0.2.
+/// RESOURCE_EXHAUSTED if the system provides no thread. After an error the callback never runs.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_registration_on_state(
     registration: *mut gocore_etcd_registration,
@@ -56,7 +56,7 @@ pub extern "C" fn gocore_etcd_registration_on_state(
 /// only read during the call; the callback owns its error; `user_data` is freed by `user_free` after the callback, or
 /// before this returns an error; the caller frees `*err`. Threads: any; never waits. Errors: INVALID_ARGUMENT: nothing
 /// changes; RESOURCE_EXHAUSTED if the system provides no thread: the change is made nevertheless. After an error the
-/// callback never runs. Since 0.2.
+/// callback never runs.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_registration_update_async(
     registration: *mut gocore_etcd_registration,
@@ -91,7 +91,7 @@ pub extern "C" fn gocore_etcd_registration_update_async(
 /// the callback owns its error; `user_data` is freed by `user_free` after the callback, or before this returns an
 /// error; the caller frees `*err`. Threads: any; never waits. Errors: INVALID_ARGUMENT: nothing changes;
 /// RESOURCE_EXHAUSTED if the system provides no thread: the instance is removed nevertheless. After an error the
-/// callback never runs. Since 0.2.
+/// callback never runs.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_registration_pause_async(
     registration: *mut gocore_etcd_registration,
@@ -115,7 +115,7 @@ pub extern "C" fn gocore_etcd_registration_pause_async(
 ///
 /// Ownership: borrows `registration`, as gocore_etcd_registration_pause_async does; the callback owns its error;
 /// `user_data` is freed by `user_free` after the callback, or before this returns an error; the caller frees `*err`.
-/// Threads: any; never waits. Errors: those of gocore_etcd_registration_pause_async. Since 0.2.
+/// Threads: any; never waits. Errors: those of gocore_etcd_registration_pause_async.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_registration_resume_async(
     registration: *mut gocore_etcd_registration,
@@ -140,7 +140,7 @@ pub extern "C" fn gocore_etcd_registration_resume_async(
 /// Ownership: borrows `registration`, which the caller must still free and may free at once; the callback owns its
 /// error; `user_data` is freed by `user_free` after the callback, or before this returns an error; the caller frees
 /// `*err`. Threads: any; never waits. Errors: INVALID_ARGUMENT; RESOURCE_EXHAUSTED if the system provides no thread.
-/// After an error the callback never runs. Since 0.2.
+/// After an error the callback never runs.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_registration_deregister_async(
     registration: *mut gocore_etcd_registration,
