@@ -35,7 +35,7 @@ enum Command {
     Setup,
     /// Check format, lints, types, documentation and the C header: for every commit
     Check,
-    /// Compare the API of each language and the flags of the command line with those of each release
+    /// Compare the API of each language and the flags of the command line with those of the last release
     Compat(ForwardedArgs),
     /// Build the manual with search and the reference into target/site
     Docs,

@@ -15,10 +15,8 @@ _OPTION = re.compile(r"^  (?:(-\w), | {4})(--[\w-]+)( <| ?\[)?(.*\n(?:(?: {7,}.*
 
 def breaks(old: Tree, new: Tree) -> Iterator[str]:
     """Yield what the release accepted and today's program does not."""
-    # The program came with 0.2.0.
-    if (old.root / "cli").exists():
-        before, after = (set(_uses(_program(tree), [])) for tree in (old, new))
-        yield from (f"`{use}` was removed" for use in before - after)
+    before, after = (set(_uses(_program(tree), [])) for tree in (old, new))
+    yield from (f"`{use}` was removed" for use in before - after)
 
 
 def _program(tree: Tree) -> Path:

@@ -1,4 +1,4 @@
-"""Breaks copies of release 0.4.0, whose text never changes. Rust and the command line get small crates instead."""
+"""Breaks copies of release 0.15.0, whose text never changes. Rust and the command line get small crates instead."""
 
 import fcntl
 import os
@@ -14,14 +14,17 @@ from compat.tools import CACHE, WORKSPACE, NotCheckedError, run
 from compat.tree import Tree, released
 
 HEADER = "include/gocore_etcd.h"
+SETTINGS = "xtask/compat/releases.toml"
 needs_abidiff = pytest.mark.skipif(not shutil.which("abidiff"), reason="there is no abidiff")
 
 
 def copy_of_release(folder: Path) -> Tree:
-    tree, source = Tree(folder / "source", folder), released("9f9c173").root
+    tree, source = Tree(folder / "source", folder), released("337ad5eb").root
     for name in ("include", "python/gocore_etcd", "examples/c"):
         shutil.copytree(source / name, tree.root / name)
     shutil.copy(source / "examples/cpp/lock.cpp", tree.root / "examples")
+    (tree.root / SETTINGS).parent.mkdir(parents=True)
+    (tree.root / SETTINGS).write_text('release = "0.15.0"\ncommit = "337ad5eb"\n')
     return tree
 
 
@@ -54,19 +57,21 @@ def assert_reported(lines: Iterable[str], *expected: str) -> None:
 
 
 def command(part: str, tree: Tree, path: str = os.environ["PATH"]) -> tuple[int, list[str]]:
-    options = [f"--part={part}", "--release=0.4.0", f"--tree={tree.root}"]
+    options = [f"--part={part}", f"--tree={tree.root}"]
     folder = WORKSPACE / "xtask/compat"
     result = run(sys.executable, "-m", "compat", *options, cwd=folder, env={"PATH": path}, check=False)
     return result.returncode, result.stdout.splitlines()
 
 
 def test_an_accepted_break_passes(new: Tree) -> None:
-    edit(new, "python/gocore_etcd/_internal/config/manager.py", "save_defaults: bool = True", "save_defaults = None")
-    assert command("python", new) == (0, ["python 0.4.0: ok (1 accepted)"])
+    edit(new, "python/gocore_etcd/lock.py", "def contenders", "def waiters")
+    with (new.root / SETTINGS).open("a") as settings:
+        settings.write('[[accepted]]\npart = "python"\npattern = ".*contenders: .* removed"\nreason = "A test."')
+    assert command("python", new) == (0, ["python 0.15.0: ok (1 accepted)"])
 
 
 def test_a_missing_tool_fails(new: Tree) -> None:
-    assert command("c", new, str(new.output)) == (1, ["c 0.4.0: NOT CHECKED: cc is missing (Debian: apt install gcc)"])
+    assert command("c", new, str(new.output)) == (1, ["c 0.15.0: NOT CHECKED: cc is missing (Debian: apt install gcc)"])
 
 
 def test_breaks_in_python_fail(new: Tree) -> None:
