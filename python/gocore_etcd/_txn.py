@@ -12,7 +12,6 @@ from ._native import Guard, KeyValue
 
 if TYPE_CHECKING:
     from ._internal.lease.calls import LeaseBase
-    from ._internal.shared.log import SingleWarning
 
 Order: TypeAlias = Literal["key", "create_revision", "mod_revision", "version", "value"]
 """The order of the keys in a response: by a field of :class:`KeyValue`."""
@@ -313,20 +312,9 @@ OpResult: TypeAlias = Union[list[KeyValue], KeyValue, int, "TxnResult", None]
 """The result of one operation of a transaction, see the methods of :class:`Op`."""
 
 
-class _AlwaysTrue:
-    """Warns if a failed transaction is tested with ``if``. Its slot is no field: it is neither compared nor pickled."""
-
-    __slots__ = ("_warning",)
-
-    def __bool__(self) -> bool:
-        if (warning := getattr(self, "_warning", None)) is not None:
-            warning.emit("the result of a transaction is true although its condition failed: test `result.succeeded`")
-        return True
-
-
 @dataclass(frozen=True, slots=True)
-class TxnResult(_AlwaysTrue):
-    """The result of a transaction. It is always true, so test :attr:`succeeded`."""
+class TxnResult:
+    """The result of a transaction. It is true if the transaction has :attr:`succeeded`."""
 
     succeeded: bool
     """Whether all conditions held."""
@@ -334,6 +322,9 @@ class TxnResult(_AlwaysTrue):
     """The revision of the transaction. 0 for a nested one."""
     results: list[OpResult]
     """One result for each operation, in order."""
+
+    def __bool__(self) -> bool:
+        return self.succeeded
 
 
 def convert_listing(answer: tuple[Any, ...]) -> Listing:
@@ -346,11 +337,8 @@ def convert_put_result(answer: tuple[int, KeyValue | None]) -> PutResult:
     return PutResult(*answer)
 
 
-def convert_txn_result(warning: SingleWarning, answer: tuple[Any, ...]) -> TxnResult:
-    """Convert the native result of a transaction. ``warning`` is logged if it has failed and is tested with ``if``."""
+def convert_txn_result(answer: tuple[Any, ...]) -> TxnResult:
+    """Convert the native result of a transaction."""
     succeeded, revision, results = answer
-    results = [convert_txn_result(warning, each) if isinstance(each, tuple) else each for each in results]
-    result = TxnResult(succeeded, revision, results)
-    if not succeeded:
-        object.__setattr__(result, "_warning", warning)
-    return result
+    results = [convert_txn_result(each) if isinstance(each, tuple) else each for each in results]
+    return TxnResult(succeeded, revision, results)

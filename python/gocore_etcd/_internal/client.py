@@ -11,7 +11,6 @@ from gocore_etcd._internal.shared.arguments import check_str
 from gocore_etcd._internal.shared.block_exit import OutageWaitTime
 from gocore_etcd._internal.shared.call import Call, unchanged_result
 from gocore_etcd._internal.shared.kept_keys import KeptKeys
-from gocore_etcd._internal.shared.log import SingleWarning
 from gocore_etcd._internal.shared.running_work import RunningWork, Work
 from gocore_etcd._time import DEFAULT, USE_DEFAULT_TIMEOUT, wait_timeout_ns
 from gocore_etcd._txn import Range
@@ -71,7 +70,6 @@ class ClientBase:
         """How long the exits of ``with`` blocks have recently waited for an unavailable etcd."""
         self._parts: Parts = {}
         self._running_work = RunningWork()
-        self._txn_tested = SingleWarning()
         self._finish_init()
 
     @property

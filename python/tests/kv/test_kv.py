@@ -301,3 +301,13 @@ def test_writes_return_what_was_there_before(client):
     deleted = client.kv.delete_with_prev(key)
     assert deleted == Listing([last], 1, False, deleted.revision)
     assert deleted.revision > changed.revision
+
+
+@each_api
+def test_a_transaction_is_true_only_if_its_conditions_held(client):
+    key = client.key("owner")
+    won, lost = (client.kv.txn([Compare.absent(key)], [Op.put(key, "me")]) for _ in range(2))
+    assert won
+    assert not lost
+    outer = client.kv.txn([], [Op.txn([Compare.absent(key)], [Op.put(key, "you")]), Op.txn([], [Op.get(key)])])
+    assert [bool(each) for each in (outer, *outer.results)] == [True, False, True]

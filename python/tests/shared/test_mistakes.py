@@ -1,13 +1,11 @@
 """Mistakes that look right get one warning that says what to write instead. Their results do not change."""
 
 import asyncio
-import dataclasses
-import pickle
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
-from gocore_etcd import Compare, Op, TxnResult, UnavailableError, WrongContextError
+from gocore_etcd import UnavailableError, WrongContextError
 from support.async_adapter import each_api
 from support.helpers import reserved_port
 
@@ -68,18 +66,6 @@ def main():
     sys.exit()
 main()
 """)
-
-
-@each_api
-def test_a_failed_transaction_is_true_and_warns_once(client, caplog):
-    key = client.key("owner")
-    won, lost, lost_again = (client.kv.txn([Compare.absent(key)], [Op.put(key, "me")]) for _ in range(3))
-    assert won
-    assert pickle.loads(pickle.dumps(lost)) == lost == TxnResult(*dataclasses.astuple(lost))
-    assert "succeeded" not in caplog.text
-    assert lost
-    assert lost_again
-    assert caplog.text.count("`result.succeeded`") == 1
 
 
 @each_api

@@ -127,8 +127,7 @@ class KvBase(ClientPart):
         if not isinstance(guard, LockLikeBase | _native.Guard | None):
             raise TypeError(f"guard must be a Lock, a Leadership or a Guard, not {type(guard).__name__}")
         guards = [] if guard is None else [guard if isinstance(guard, _native.Guard) else guard.guard()]
-        convert = partial(convert_txn_result, self._client._txn_tested)  # noqa: SLF001
-        return Call("kv.commit", lambda: _native.kv_txn(native, nanos, txn, guards), convert)
+        return Call("kv.commit", lambda: _native.kv_txn(native, nanos, txn, guards), convert_txn_result)
 
     def _watch(
         self, key: Key | Range, start_revision: int, flags: tuple[bool, ...], *, tolerate_proxy: bool = False
