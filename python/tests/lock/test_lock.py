@@ -1,10 +1,11 @@
 """Locks. What they share with leaderships is in test_lock_like.py."""
 
 import os
+from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
-from gocore_etcd import DeadlineExceededError, InvalidArgumentError
+from gocore_etcd import DeadlineExceededError, InvalidArgumentError, LostError, WrongContextError
 from support.async_adapter import each_api
 
 
@@ -50,32 +51,23 @@ def test_semaphore_holders_and_readers_share_a_lock_and_are_listed(client, other
         other_client.lock("k", shared=True, timeout=0.1)
 
 
-SHARED_LOCK_OBJECT = """
-import asyncio, logging, sys
-from gocore_etcd import Client, aio
-
-logging.basicConfig(stream=sys.stdout)
-
-async def enter_once():
-    async with aio.Client(ENDPOINT, prefix=PREFIX) as client, client.lock("a"), await client.lock("b"):
-        pass
-
-def lead(leadership):
-    with leadership:
-        pass
-
-asyncio.run(enter_once())
-with Client(ENDPOINT, prefix=PREFIX) as client:
-    client.run_as_leader("leader", "me")(lead)()
-    for name in "first", "second":
-        with client.lock(name) as lock, lock:
-            pass
-"""
+@each_api
+def test_a_second_block_of_one_lock_object_is_refused_and_leaves_the_lock_to_the_first(client, other_client):
+    with client.lock("k") as lock:
+        with ThreadPoolExecutor() as pool:
+            assert isinstance(pool.submit(lock.__enter__).exception(), WrongContextError)
+        with pytest.raises(WrongContextError, match=r"with client\.lock\(name\):") as refusal, lock:
+            pytest.fail("a second block has begun")
+        assert refusal.value.key == lock.key
+        assert other_client.try_lock("k") is None
+    with pytest.raises(LostError), lock:
+        pytest.fail("a block has begun after the release")
 
 
-def test_only_a_second_block_of_one_lock_object_is_logged_and_only_once(script):
-    code, stdout, stderr = script.run(SHARED_LOCK_OBJECT)
-    assert code == 0, stderr
-    (warning,) = [line for line in stdout.splitlines() if "two `with` blocks" in line]
-    assert "/locks/first" in warning
-    assert "with client.lock(name):" in warning
+def test_the_work_of_a_leader_may_have_one_block_of_its_leadership(client):
+    @client.run_as_leader("leader", "me")
+    def lead(leadership):
+        with leadership:
+            return leadership.is_leader()
+
+    assert lead()
