@@ -166,6 +166,8 @@ pub const ALL: &[Scenario] = &[
 pub const REGRESSIONS: &[(&str, u64, &str)] = &[
     ("addresses", 7710, "the token expired while a load balancer kept choosing a member without a quorum"),
     ("watch", 145_900, "the age did not include changes that were discarded before the consumer took them"),
+    ("loss", 11_948, "the check took a lock that was acquired before a suspend for one that was acquired after it"),
+    ("loss", 17_197, "logins were checked on a path whose round trip was longer than the life of a token"),
 ];
 
 impl Scenario {

@@ -19,20 +19,21 @@ pub(super) async fn run(world: World) {
     let (alice, bob) = (world.client("alice").await, world.client("bob").await);
     let alices_lock = Arc::new(alice.lock("x", ttl).await.expect("etcd is healthy"));
     exclusion.record_owner("alice", &alices_lock);
+    let bobs_exclusion = exclusion.clone();
     let bobs_wait = tokio::spawn(async move {
         loop {
             // The call fails if bob was suspended too and has lost his place in the queue.
             if let Ok(next) = bob.lock("x", ttl).await {
+                // At once: alice may lose the lock before the outage, in which bob then loses it too.
+                let next = Arc::new(next);
+                bobs_exclusion.record_owner("bob", &next);
                 return (next, bob);
             }
         }
     });
     sleep(random::millis(1..20_000)).await;
     if random::happens(0.5) {
-        let delay = random::millis(1..ttl.as_millis() as u64 / 4);
-        for member in 0..world.cluster.member_count() {
-            world.cluster.delay("alice", member, delay, Duration::from_secs(3600));
-        }
+        delay_alice(&world, random::millis(1..ttl.as_millis() as u64 / 4));
         sleep(ttl.mul_f64(0.7)).await;
     }
     let outage = 2 * ttl + random::millis(1..5000);
@@ -60,13 +61,21 @@ pub(super) async fn run(world: World) {
         lock_loop_task.abort();
     }
     let (next, bob) = bobs_wait.await.expect("no panic");
-    exclusion.record_owner("bob", &Arc::new(next));
-    drop(alices_lock);
+    drop((next, alices_lock));
+    // The simulated tokens last only for seconds. On a slow path, they may expire before any client can use them.
+    delay_alice(&world, Duration::ZERO);
     sleep(ttl).await;
     logins::assert_possible(&world, [&alice, &bob]).await;
     // Errors only say that etcd was unavailable.
     let _ = tokio::join!(alice.close(), bob.close());
     leftovers::assert_none_after_ttl(&world).await;
+}
+
+/// Sets how long the messages between alice and each member take from now on.
+fn delay_alice(world: &World, delay: Duration) {
+    for member in 0..world.cluster.member_count() {
+        world.cluster.delay("alice", member, delay, Duration::from_secs(3600));
+    }
 }
 
 /// Acquires and releases a lock in a loop, so that a request is in flight at any moment.
