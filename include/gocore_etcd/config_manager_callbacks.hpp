@@ -3,7 +3,6 @@
 #define GOCORE_ETCD_CONFIG_MANAGER_CALLBACKS_HPP
 
 #include "config_source.hpp"
-#include "standard_error.hpp"
 
 #include <string>
 
@@ -47,7 +46,7 @@ template <typename Call> void run_change_handler(Call &&call) noexcept
     if (!failure)
         return;
     if (!gocore_etcd_log_write(GOCORE_ETCD_LOG_ERROR, failure.what()))
-        print_line(failure.what());
+        gocore_etcd_log_print(failure.what());
     gocore_etcd_config_manager_fail_current_change(failure.what());
 }
 

@@ -5,7 +5,14 @@ use std::fmt::Display;
 
 /// The text on one line, with control characters escaped.
 pub fn escape(text: impl Display) -> String {
-    replace_controls(&text.to_string(), |c| c.escape_default().to_string())
+    text.to_string().chars().flat_map(escape_char).collect()
+}
+
+/// What [`escape`] writes for one character. Needs no memory from the heap.
+pub(crate) fn escape_char(c: char) -> impl Iterator<Item = char> {
+    let escaped = is_control(c).then(|| c.escape_default());
+    let unchanged = escaped.is_none().then_some(c);
+    escaped.into_iter().flatten().chain(unchanged)
 }
 
 /// Escapes the control characters that serde_json leaves in strings.

@@ -5,6 +5,7 @@
 //! Python library, which an application written in Rust does not see. A forked child starts without listeners.
 
 use std::fmt::{self, Write};
+use std::io::{self, Write as _};
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, Once, Weak};
 
@@ -16,7 +17,7 @@ use tracing::{Event, Level, Metadata};
 use super::per_process::PerProcess;
 use super::queue::RingBuffer;
 
-use crate::base::escape::escape;
+use crate::base::escape::{escape, escape_char};
 use crate::base::sync::locked;
 
 /// How many records are kept for a slow listener before the oldest are dropped.
@@ -92,6 +93,34 @@ impl Log {
         let Some(listeners) = LISTENERS.get_if_created() else { return false };
         let listeners = locked(listeners);
         listeners.iter().any(|listener| listener.log.upgrade().is_some_and(|log| level <= log.max_level))
+    }
+
+    /// Prints `message` on standard error as one line, escaped and truncated as a record is. Bytes that are not UTF-8
+    /// are replaced. Needs no memory from the heap, because the message may say that there is none.
+    pub fn print(message: &[u8]) {
+        const PREFIX: &str = "gocore_etcd: ";
+        const MAX_END_BYTES: usize = "\\u{10ffff}…\n".len();
+        let mut line = [0; PREFIX.len() + MAX_TEXT_BYTES + MAX_END_BYTES];
+        let mut length = 0;
+        let mut push = |c: char| {
+            length += c.encode_utf8(&mut line[length..]).len();
+            length
+        };
+        let mut characters = PREFIX.chars().chain(message.utf8_chunks().flat_map(|chunk| {
+            chunk.valid().chars().chain((!chunk.invalid().is_empty()).then_some(char::REPLACEMENT_CHARACTER))
+        }));
+        for character in characters.by_ref() {
+            let written = escape_char(character).fold(0, |_, c| push(c));
+            if written >= PREFIX.len() + MAX_TEXT_BYTES {
+                break;
+            }
+        }
+        if characters.next().is_some() {
+            push('…');
+        }
+        push('\n');
+        // There is no other place to report that this has failed.
+        let _ = io::stderr().write_all(&line[..length]);
     }
 
     /// How many warnings and errors it has received so far.

@@ -67,21 +67,19 @@ pub(crate) fn string<'a>(op: &'static str, argument: &str, text: *const c_char) 
 
 /// As [`string`], but NULL means that there is none.
 pub(crate) fn optional_string<'a>(op: &'static str, argument: &str, text: *const c_char) -> Result<Option<&'a str>> {
-    if text.is_null() {
-        return Ok(None);
-    }
-    // SAFETY: by the conventions it is a string that ends with NUL and stays valid during the call.
-    let text = unsafe { CStr::from_ptr(text) };
+    let Some(text) = optional_c_string(text) else { return Ok(None) };
     text.to_str().map(Some).map_err(|error| invalid(op, argument, format!("is not UTF-8: {error}")))
 }
 
 /// As [`string`], for a string in any encoding: bytes that are not UTF-8 are replaced.
 pub(crate) fn lossy_string<'a>(op: &'static str, argument: &str, text: *const c_char) -> Result<Cow<'a, str>> {
-    if text.is_null() {
-        return Err(invalid(op, argument, "must not be NULL"));
-    }
-    // SAFETY: as in `optional_string`.
-    Ok(unsafe { CStr::from_ptr(text) }.to_string_lossy())
+    optional_c_string(text).map(CStr::to_string_lossy).ok_or_else(|| invalid(op, argument, "must not be NULL"))
+}
+
+/// A string in any encoding that ends with NUL. NULL means that there is none.
+pub(crate) fn optional_c_string<'a>(text: *const c_char) -> Option<&'a CStr> {
+    // SAFETY: by the conventions it is a string that ends with NUL and stays valid during the call.
+    (!text.is_null()).then(|| unsafe { CStr::from_ptr(text) })
 }
 
 /// The arguments of `main` after the program's name, in any encoding.
