@@ -49,8 +49,6 @@ public:
     std::string_view key() const noexcept { return detail::view(gocore_etcd_candidacy_key(handle_.get())); }
     /// The current state.
     Standing state() const noexcept { return static_cast<Standing>(gocore_etcd_candidacy_state(handle_.get())); }
-    /// The older name of state().
-    Standing standing() const noexcept { return state(); }
     /// How many candidates are ahead while it waits.
     uint64_t place() const noexcept { return gocore_etcd_candidacy_place(handle_.get()); }
     /// The fencing token while it leads.

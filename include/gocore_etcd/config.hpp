@@ -34,16 +34,11 @@ struct Config {
     /// unavailable.
     bool lazy = false;
     /// How long closing the client may take if `close` has no timeout. Zero is the default.
-    BasicDuration<int32_t> close_timeout = {};
-};
-
-/// Further settings of a client, for Client::connect_with. Empty fields select the default. See
-/// gocore_etcd_client_config.
-struct ConnectOptions {
-    /// A directory for the last known instances of services and configurations, with which a client with Config::lazy
-    /// starts if etcd does not answer.
+    Duration close_timeout = {};
+    /// A directory for the last known instances of services and configurations, with which a `lazy` client starts if
+    /// etcd does not answer.
     std::string cache_dir = {};
-    /// A file with the user's password, in place of Config::password. It is read for each login.
+    /// A file with the user's password, in place of `password`. It is read for each login.
     std::string password_file = {};
     /// Constant labels of all metrics, which distinguish the clients of one program.
     std::map<std::string, std::string> metric_labels = {};
@@ -58,17 +53,17 @@ inline const char *optional_c_string(const std::string &given, const char *messa
 }
 
 /// A Config as a C struct. It borrows the strings, and sets `error` if one of them contains NUL.
-class GOCORE_ETCD_DETAIL_ABI_TAG CConfig {
+class CConfig {
 public:
-    CConfig(const Config &config, const ConnectOptions &options, Error &error)
-        : endpoints_(config.endpoints.size()), labels_(options.metric_labels.size())
+    CConfig(const Config &config, Error &error)
+        : endpoints_(config.endpoints.size()), labels_(config.metric_labels.size())
     {
         c_value_.cache_dir =
-            optional_c_string(options.cache_dir, "invalid argument: cache_dir: must not contain NUL", error);
-        c_value_.password_file =
-            optional_c_string(options.password_file, "invalid argument: password_file: must not contain NUL", error);
-        const char *const message = "invalid argument: metric_labels: must not contain NUL";
-        for (const auto &label : options.metric_labels)
+            optional_c_string(config.cache_dir, "invalid argument: config.cache_dir: must not contain NUL", error);
+        c_value_.password_file = optional_c_string(
+            config.password_file, "invalid argument: config.password_file: must not contain NUL", error);
+        const char *const message = "invalid argument: config.metric_labels: must not contain NUL";
+        for (const auto &label : config.metric_labels)
             labels_.add({c_string(label.first, message, error), c_string(label.second, message, error)});
         c_value_.metric_labels = labels_.data();
         c_value_.metric_labels_len = labels_.size();
@@ -91,7 +86,7 @@ public:
         c_value_.keep_alive_timeout_ms = capped(config.keep_alive_timeout);
         c_value_.callbacks = config.dispatch ? GOCORE_ETCD_CALLBACKS_DISPATCH : GOCORE_ETCD_CALLBACKS_THREADS;
         c_value_.lazy = config.lazy ? 1 : 0;
-        c_value_.close_timeout_ms = config.close_timeout.count();
+        c_value_.close_timeout_ms = capped(config.close_timeout);
     }
     CConfig(const CConfig &) = delete;
     CConfig &operator=(const CConfig &) = delete;

@@ -13,7 +13,7 @@
 GOCORE_ETCD_BEGIN
 
 /// The settings of a manager. Empty fields select the default. See gocore_etcd_config_manager_settings.
-struct GOCORE_ETCD_ABI_TAG ConfigManagerSettings {
+struct ConfigManagerSettings {
     /// The name of the file, which is also the start of the names of environment variables. Default: "config".
     std::string name = {};
     /// The directory of the file. Default: the current directory.
@@ -52,7 +52,7 @@ namespace detail {
 
 /// The settings as a C struct. It borrows the strings, and sets `error` if one of them contains NUL or the source is
 /// empty.
-class GOCORE_ETCD_DETAIL_ABI_TAG CSettings {
+class CSettings {
 public:
     CSettings(const ConfigManagerSettings &settings, const std::string &environment_prefix, Error &error)
         : overlays_(settings.overlays.size())

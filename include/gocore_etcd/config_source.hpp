@@ -14,7 +14,7 @@
 GOCORE_ETCD_BEGIN
 
 /// Options for opening a configuration in etcd.
-struct GOCORE_ETCD_ABI_TAG ConfigSourceOptions {
+struct ConfigSourceOptions {
     /// Allows a name with a "/" inside, such as "billing/eu". The keys of this configuration are then also keys of
     /// "billing": loading "billing" returns them too, and saving it deletes them.
     bool allow_nested_name = false;
@@ -26,8 +26,6 @@ struct GOCORE_ETCD_ABI_TAG ConfigSourceOptions {
     int64_t history_max_versions = 0;
     int64_t history_max_bytes = 0;
 };
-/// The name of these options in 0.3.0.
-using ConfigHistoryOptions = ConfigSourceOptions;
 
 /// A document that was loaded.
 struct ConfigDocument {
@@ -37,7 +35,7 @@ struct ConfigDocument {
 };
 
 /// Options for saving a document.
-struct GOCORE_ETCD_ABI_TAG ConfigSaveOptions {
+struct ConfigSaveOptions {
     /// Save only if the stored document still has this revision; otherwise the call fails with CONFLICT. 0: only if
     /// nothing is stored. Empty: in any case.
     std::optional<int64_t> if_revision = {};
@@ -45,8 +43,6 @@ struct GOCORE_ETCD_ABI_TAG ConfigSaveOptions {
     /// The message that a source with a history records, at most 1,024 bytes. Other sources refuse it.
     std::string message = {};
 };
-/// The name of these options in 0.3.0.
-using ConfigMessageOptions = ConfigSaveOptions;
 
 /// One change of a watched document. Cheap to copy, and may be kept.
 class ConfigChange {

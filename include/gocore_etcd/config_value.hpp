@@ -15,7 +15,7 @@
 GOCORE_ETCD_BEGIN
 
 /// The options of ConfigManager::set and unset.
-struct GOCORE_ETCD_ABI_TAG ConfigSetOptions {
+struct ConfigSetOptions {
     /// The message that a base with a history records, at most 1,024 bytes. Other bases refuse it.
     std::string message = {};
     /// For the whole call. Default: only the timeouts of the requests.

@@ -49,7 +49,7 @@ inline Descriptor descriptor_of(const gocore_etcd_instance *instance)
 }
 
 /// Metadata as a C array. It borrows the strings, and sets `error` if one of them contains NUL.
-class GOCORE_ETCD_DETAIL_ABI_TAG CMetadata {
+class CMetadata {
 public:
     CMetadata(const Metadata &metadata, Error &error) : c_value_(metadata.size())
     {
@@ -67,7 +67,7 @@ private:
 };
 
 /// A Descriptor as a C struct. It borrows the strings, and sets `error` if one of them contains NUL.
-class GOCORE_ETCD_DETAIL_ABI_TAG CDescriptor {
+class CDescriptor {
 public:
     CDescriptor(const Descriptor &descriptor, Error &error) : metadata_(descriptor.metadata, error)
     {

@@ -14,11 +14,10 @@ GOCORE_ETCD_BEGIN
 namespace detail {
 
 // Every file that includes a header compiles all that its functions instantiate, even if it calls none of them, unless
-// they are templates. Public functions cannot become templates, because programs take their addresses. So they use
-// Handle and CArray instead of std::unique_ptr and std::vector, and create a result at its final size. A costly helper
-// that only templates call is a template too.
+// they are templates. So public functions use Handle and CArray instead of std::unique_ptr and std::vector, and create
+// a result at its final size. A costly helper that only templates call is a template too.
 
-/// Owns a handle of the C interface. It has the layout of the std::unique_ptr that earlier versions have in its place.
+/// Owns a handle of the C interface.
 template <typename T, void (*Free)(T *)> class Handle {
 public:
     constexpr Handle() noexcept = default;

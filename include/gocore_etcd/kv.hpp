@@ -22,12 +22,13 @@ GOCORE_ETCD_BEGIN
 struct GetOptions {
     int64_t revision = 0;
     Timeout timeout = {};
+    /// Lets any member answer, perhaps with stale data. See `serializable` in gocore_etcd_get_options.
+    bool is_serializable = false;
 
-    /// Lets any member answer, as Range::serializable. Set `revision` before calling it.
+    /// Sets `is_serializable`.
     GetOptions &serializable() noexcept
     {
-        // The flag is encoded in `revision`, because this struct must keep its size (ABI).
-        revision = detail::serializable_marker + detail::revision_without_marker(revision);
+        is_serializable = true;
         return *this;
     }
 };
@@ -37,8 +38,8 @@ namespace detail {
 inline gocore_etcd_get_options to_c(const GetOptions &options) noexcept
 {
     gocore_etcd_get_options c_value = GOCORE_ETCD_GET_OPTIONS_INIT;
-    c_value.revision = revision_without_marker(options.revision);
-    c_value.serializable = is_serializable(options.revision) ? 1 : 0;
+    c_value.revision = options.revision;
+    c_value.serializable = options.is_serializable ? 1 : 0;
     return c_value;
 }
 
@@ -83,13 +84,7 @@ public:
     /// Reads a range of keys. See gocore_etcd_kv_list.
     Listing list(const Range &range, Timeout timeout, Error &error) const noexcept
     {
-        return list_filtered(range, {}, timeout, error);
-    }
-    /// Reads the keys of a range that `filter` selects. Pass the same filter for each page.
-    Listing list_filtered(const Range &range, const RevisionFilter &filter, Timeout timeout,
-                          Error &error) const noexcept
-    {
-        const gocore_etcd_range_options options = detail::to_c(range, filter);
+        const gocore_etcd_range_options options = detail::to_c(range);
         return detail::catch_oom(error, [&] {
             gocore_etcd_kv_listing *found = nullptr;
             gocore_etcd_kv_list(client_, range.key.data(), range.key.size(), &options, timeout.for_request(), &found,
@@ -102,13 +97,7 @@ public:
     template <typename Handler>
     bool list_async(const Range &range, Timeout timeout, Handler &&handler, Error &error) const noexcept
     {
-        return list_filtered_async(range, {}, timeout, std::forward<Handler>(handler), error);
-    }
-    template <typename Handler>
-    bool list_filtered_async(const Range &range, const RevisionFilter &filter, Timeout timeout, Handler &&handler,
-                             Error &error) const noexcept
-    {
-        const gocore_etcd_range_options options = detail::to_c(range, filter);
+        const gocore_etcd_range_options options = detail::to_c(range);
         const auto start = [&](auto... callback) {
             return gocore_etcd_kv_list_async(client_, range.key.data(), range.key.size(), &options,
                                              timeout.for_request(), callback..., detail::ErrorOut(error));
@@ -189,10 +178,6 @@ public:
     // The same calls with default arguments.
     std::optional<Entry> get(std::string_view key, Error &error) const noexcept { return get(key, {}, error); }
     Listing list(const Range &range, Error &error) const noexcept { return list(range, {}, error); }
-    Listing list_filtered(const Range &range, const RevisionFilter &filter, Error &error) const noexcept
-    {
-        return list_filtered(range, filter, {}, error);
-    }
     int64_t put(std::string_view key, std::string_view value, Error &error) const noexcept
     {
         return put(key, value, {}, error);
@@ -208,10 +193,6 @@ public:
     Listing list(const Range &range, Timeout timeout = {}) const
     {
         return detail::or_throw([&](Error &error) { return list(range, timeout, error); });
-    }
-    Listing list_filtered(const Range &range, const RevisionFilter &filter, Timeout timeout = {}) const
-    {
-        return detail::or_throw([&](Error &error) { return list_filtered(range, filter, timeout, error); });
     }
     int64_t put(std::string_view key, std::string_view value, const PutOptions &options = {}) const
     {
@@ -233,13 +214,6 @@ public:
     {
         detail::or_throw(
             [&](Error &error) { return list_async(range, timeout, std::forward<Handler>(handler), error); });
-    }
-    template <typename Handler>
-    void list_filtered_async(const Range &range, const RevisionFilter &filter, Timeout timeout, Handler &&handler) const
-    {
-        detail::or_throw([&](Error &error) {
-            return list_filtered_async(range, filter, timeout, std::forward<Handler>(handler), error);
-        });
     }
     template <typename Handler>
     void put_async(std::string_view key, std::string_view value, const PutOptions &options, Handler &&handler) const

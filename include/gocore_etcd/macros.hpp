@@ -1,4 +1,4 @@
-// What every C++ header needs: C++17, the C interface, the namespace and the ABI tags.
+// What every C++ header needs: C++17, the C interface and the namespace.
 #ifndef GOCORE_ETCD_MACROS_HPP
 #define GOCORE_ETCD_MACROS_HPP
 
@@ -8,26 +8,23 @@
 
 #include "../gocore_etcd.h"
 
+// All names are in an inline namespace, such as v1_2 or v1_2_without_exceptions. One program may contain object files
+// that were compiled with other versions of the headers, or with and without exceptions, and the linker keeps only one
+// of several inline functions with the same name.
 #if defined(__cpp_exceptions) || defined(__EXCEPTIONS)
 #define GOCORE_ETCD_HAS_EXCEPTIONS 1
-#define GOCORE_ETCD_BEGIN namespace gocore::etcd {
-#define GOCORE_ETCD_END }
+#define GOCORE_ETCD_JOIN_VERSION(major, minor) v##major##_##minor
 #else
 #define GOCORE_ETCD_HAS_EXCEPTIONS 0
-// A separate namespace: one program may contain object files with and without exceptions, and the linker keeps only one
-// of several inline functions with the same name.
-#define GOCORE_ETCD_BEGIN namespace gocore::etcd { inline namespace without_exceptions {
-#define GOCORE_ETCD_END } }
+#define GOCORE_ETCD_JOIN_VERSION(major, minor) v##major##_##minor##_without_exceptions
 #endif
+// A step of its own, because ## does not expand its operands.
+#define GOCORE_ETCD_NAMESPACE(major, minor) GOCORE_ETCD_JOIN_VERSION(major, minor)
 
-// A program may contain object files that were compiled with the header of an earlier version. So a struct that has
-// grown gets a new name for the linker, and so do inline functions in `detail` whose own classes or results have grown.
-// Options grow at their end only. A struct with this tag cannot be declared before its header is included.
-#define GOCORE_ETCD_ABI_TAG [[gnu::abi_tag("v5")]]
-// For what has changed in `detail` since, so that the public structs keep their names.
-#define GOCORE_ETCD_DETAIL_ABI_TAG [[gnu::abi_tag("v6")]]
-// The name of GOCORE_ETCD_ABI_TAG in 0.2.0.
-#define GOCORE_ETCD_CHANGED GOCORE_ETCD_ABI_TAG
+#define GOCORE_ETCD_BEGIN                                                                                              \
+    namespace gocore::etcd {                                                                                           \
+    inline namespace GOCORE_ETCD_NAMESPACE(GOCORE_ETCD_VERSION_MAJOR, GOCORE_ETCD_VERSION_MINOR) {
+#define GOCORE_ETCD_END } }
 
 #endif // C++17
 

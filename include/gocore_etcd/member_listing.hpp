@@ -26,7 +26,7 @@ struct Member {
 };
 
 /// The status of a member, as the member itself reports it.
-struct GOCORE_ETCD_ABI_TAG MemberStatus {
+struct MemberStatus {
     Member member;
     /// Why the member has not reported its status. If this is set, the following fields but `alarms` are zero or
     /// empty.

@@ -4,7 +4,6 @@
 
 #include "entry.hpp"
 
-#include <limits>
 #include <utility>
 
 #if __cplusplus >= 201703L
@@ -41,39 +40,6 @@ enum class SortBy : int32_t {
     value = GOCORE_ETCD_ORDER_VALUE,
 };
 
-/// Selects the keys of a range by their revisions, as Range::max_create_revision does, for Kv::list_filtered and
-/// Op::get. The bounds are inclusive; zero is none. A limit and pages apply to the keys that remain. Listing::count
-/// includes the others too, so a filter cannot be used with Content::count.
-struct GOCORE_ETCD_ABI_TAG RevisionFilter {
-    /// Only keys created at or after this revision.
-    int64_t min_create_revision = 0;
-    /// Only keys whose last change was at or after this revision.
-    int64_t min_mod_revision = 0;
-    /// Only keys whose last change was at or before this revision.
-    int64_t max_mod_revision = 0;
-};
-
-namespace detail {
-
-// Range and GetOptions must keep their size (ABI). So a serializable read is stored in their `revision`, as a number
-// far below zero, which no revision has.
-inline constexpr int64_t serializable_marker = std::numeric_limits<int64_t>::min();
-constexpr bool is_serializable(int64_t revision) noexcept { return revision < serializable_marker / 2; }
-constexpr int64_t revision_without_marker(int64_t revision) noexcept
-{
-    return is_serializable(revision) ? revision - serializable_marker : revision;
-}
-
-/// The length of the prefix that Range::prefix_len stands for. The constructors store the length, and `next_page`
-/// stores -2 - length, which marks a range that continues after a key even without a limit. The field takes the place
-/// of padding, because Range must keep its size (ABI).
-constexpr int32_t decode_prefix_len(int32_t prefix_len) noexcept
-{
-    return prefix_len < -1 ? -2 - prefix_len : prefix_len;
-}
-
-} // namespace detail
-
 /// Selects keys, and how they are read. A string converts to the range of this one key. A large range is read in pages:
 ///
 ///     std::optional<Range> range = Range::prefix("/jobs/");
@@ -91,10 +57,22 @@ struct Range {
     Order order = Order::key;
     /// For `next_page`; do not set it. If a prefix ends with NUL, pass all of it to `Range::prefix`.
     int32_t prefix_len = -1;
-    /// Reads the state at this revision; zero is the current one. Set it before calling `serializable`.
+    /// Reads the state at this revision; zero is the current one.
     int64_t revision = 0;
-    /// Only keys created at or before this revision; zero is all.
+    /// Only keys created at or before this revision; zero is all. With this bound or the next three, `limit` and pages
+    /// apply to the keys that remain. Listing::count includes the others too, so the next three cannot be used with
+    /// Content::count. A delete and a watch refuse all four.
     int64_t max_create_revision = 0;
+    /// Only keys created at or after this revision; zero is all.
+    int64_t min_create_revision = 0;
+    /// Only keys whose last change was at or after this revision; zero is all.
+    int64_t min_mod_revision = 0;
+    /// Only keys whose last change was at or before this revision; zero is all.
+    int64_t max_mod_revision = 0;
+    /// Lets any member answer, perhaps with stale data. See `serializable` in gocore_etcd_range_options.
+    bool is_serializable = false;
+    /// Whether `next_page` has made this range, which then continues after a key even without a limit; do not set it.
+    bool is_page = false;
 
     Range() = default;
     Range(std::string one_key) noexcept : key(std::move(one_key)), prefix_len(static_cast<int32_t>(key.size())) {}
@@ -128,10 +106,10 @@ struct Range {
         order = static_cast<Order>(static_cast<int32_t>(field) + 1);
         return field == SortBy::key ? descending() : *this;
     }
-    /// Lets any member answer, perhaps with stale data. See `serializable` in gocore_etcd_range_options.
+    /// Sets `is_serializable`.
     Range &serializable() noexcept
     {
-        revision = detail::serializable_marker + detail::revision_without_marker(revision);
+        is_serializable = true;
         return *this;
     }
     /// The range of the next page, after `page` was read with this range and a limit. Empty after the last page, and on
@@ -159,22 +137,22 @@ struct Range {
                 next.scope = Scope::between;
                 next.end = last;
             } else {
-                const int32_t len =
-                    is_continued() ? detail::decode_prefix_len(prefix_len) : static_cast<int32_t>(key.size());
-                next.prefix_len = -2 - len;
+                next.prefix_len = is_continued() ? prefix_len : static_cast<int32_t>(key.size());
+                next.is_page = true;
                 next.key = last + '\0';
             }
-            if (detail::revision_without_marker(revision) == 0)
-                next.revision += page.revision;
+            if (revision == 0)
+                next.revision = page.revision;
             return next;
         });
     }
     /// Whether `key` is where to continue in a prefix, and not the prefix itself.
     bool is_continued() const noexcept
     {
-        const bool is_page = prefix_len < -1 || (prefix_len >= 0 && limit != 0);
-        const auto len = static_cast<size_t>(detail::decode_prefix_len(prefix_len));
-        return scope == Scope::prefix && is_page && key.size() > len && key.back() == '\0';
+        // A program may also continue a range with a limit by setting `key` itself.
+        const bool may_continue = is_page || (prefix_len >= 0 && limit != 0);
+        const bool is_after_a_key = key.size() > static_cast<size_t>(prefix_len) && key.back() == '\0';
+        return scope == Scope::prefix && may_continue && is_after_a_key;
     }
 
 #if GOCORE_ETCD_HAS_EXCEPTIONS
@@ -188,7 +166,7 @@ struct Range {
 namespace detail {
 
 /// The range without its key, as a C struct. It borrows the strings.
-inline gocore_etcd_range_options to_c(const Range &range, const RevisionFilter &filter = {}) noexcept
+inline gocore_etcd_range_options to_c(const Range &range) noexcept
 {
     gocore_etcd_range_options c_value = GOCORE_ETCD_RANGE_OPTIONS_INIT;
     c_value.scope = static_cast<int32_t>(range.scope);
@@ -197,14 +175,14 @@ inline gocore_etcd_range_options to_c(const Range &range, const RevisionFilter &
     c_value.end_len = range.end.size();
     c_value.order = static_cast<int32_t>(range.order);
     c_value.limit = range.limit;
-    c_value.revision = revision_without_marker(range.revision);
-    c_value.serializable = is_serializable(range.revision) ? 1 : 0;
+    c_value.revision = range.revision;
+    c_value.serializable = range.is_serializable ? 1 : 0;
     if (range.is_continued())
-        c_value.prefix_len = decode_prefix_len(range.prefix_len) == 0 ? -1 : decode_prefix_len(range.prefix_len);
+        c_value.prefix_len = range.prefix_len == 0 ? -1 : range.prefix_len;
     c_value.max_create_revision = range.max_create_revision;
-    c_value.min_create_revision = filter.min_create_revision;
-    c_value.min_mod_revision = filter.min_mod_revision;
-    c_value.max_mod_revision = filter.max_mod_revision;
+    c_value.min_create_revision = range.min_create_revision;
+    c_value.min_mod_revision = range.min_mod_revision;
+    c_value.max_mod_revision = range.max_mod_revision;
     return c_value;
 }
 

@@ -34,7 +34,7 @@ struct DescriptorUpdate {
 namespace detail {
 
 /// A DescriptorUpdate as a C struct. It borrows the strings, and sets `error` if one of them contains NUL.
-class GOCORE_ETCD_DETAIL_ABI_TAG CDescriptorUpdate {
+class CDescriptorUpdate {
 public:
     CDescriptorUpdate(const DescriptorUpdate &update, Error &error)
     {

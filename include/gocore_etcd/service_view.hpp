@@ -35,7 +35,7 @@ struct PickOptions {
 namespace detail {
 
 /// PickOptions as a C struct. It borrows the strings and the filter, and sets `error` if a string contains NUL.
-class GOCORE_ETCD_DETAIL_ABI_TAG CPickOptions {
+class CPickOptions {
 public:
     CPickOptions(const PickOptions &options, const Metadata &prefer, Error &error)
         : metadata_(options.metadata, error), prefer_(prefer, error)

@@ -5,7 +5,6 @@
 #include "range.hpp"
 #include "txn_lock_guard.hpp"
 
-#include <cstring>
 #include <list>
 #include <memory>
 #include <utility>
@@ -20,7 +19,7 @@ class Txn;
 struct Op {
     int32_t kind = GOCORE_ETCD_OP_PUT;
     Range range;
-    /// The value of a put, or the bytes of a get's RevisionFilter (this struct must keep its size).
+    /// The value of a put.
     std::string bytes;
     /// The lease id of a put. Zero means no lease.
     int64_t under = 0;
@@ -39,12 +38,6 @@ struct Op {
     }
     /// Reads a key or a range.
     static Op get(Range range) { return {GOCORE_ETCD_OP_GET, std::move(range), {}, 0, nullptr}; }
-    /// Reads the keys of a range that `filter` selects.
-    static Op get(Range range, const RevisionFilter &filter)
-    {
-        std::string encoded(reinterpret_cast<const char *>(&filter), sizeof filter);
-        return {GOCORE_ETCD_OP_GET, std::move(range), std::move(encoded), 0, nullptr};
-    }
     /// Deletes a key or a range.
     static Op remove(Range range) { return {GOCORE_ETCD_OP_DELETE, std::move(range), {}, 0, nullptr}; }
     /// As remove. OpResult::entries has the deleted keys with their last values. See GOCORE_ETCD_OP_DELETE_WITH_PREV.
@@ -115,7 +108,7 @@ inline Op Op::txn(Txn inner)
 namespace detail {
 
 /// A Txn as a C struct. It borrows the strings, and sets `error` if a guard is empty.
-class GOCORE_ETCD_DETAIL_ABI_TAG CTxn {
+class CTxn {
 public:
     CTxn(const Txn &txn, Error &error)
         : error_(error), compares_(txn.compares().size()), then_(txn.then_ops().size()), else_(txn.else_ops().size()),
@@ -159,24 +152,16 @@ private:
         c_value.value = op.bytes.data();
         c_value.value_len = op.bytes.size();
         c_value.lease = op.under;
-        RevisionFilter filter;
-        if (op.kind == GOCORE_ETCD_OP_GET && op.bytes.size() == sizeof filter)
-            std::memcpy(static_cast<void *>(&filter), op.bytes.data(), sizeof filter);
-        c_value.range = &ranges_.add(CRange{detail::to_c(op.range, filter)}).options;
+        c_value.range = &ranges_.add(detail::to_c(op.range));
         c_value.txn = op.inner ? inner_.emplace_back(*op.inner, error_).get() : nullptr;
         return c_value;
     }
-
-    // The C struct grows but has no ABI tag, so an array of it would share its code with older object files.
-    struct CRange {
-        gocore_etcd_range_options options;
-    };
 
     Error &error_;
     gocore_etcd_txn c_value_ = GOCORE_ETCD_TXN_INIT;
     CArray<gocore_etcd_compare> compares_;
     CArray<gocore_etcd_op> then_, else_;
-    CArray<CRange> ranges_;
+    CArray<gocore_etcd_range_options> ranges_;
     // A list, because pointers to its elements stay valid.
     std::list<CTxn> inner_;
 };

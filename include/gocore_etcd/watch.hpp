@@ -10,7 +10,7 @@
 GOCORE_ETCD_BEGIN
 
 /// Options of a watch.
-struct GOCORE_ETCD_ABI_TAG WatchOptions {
+struct WatchOptions {
     /// Starts with the changes of this revision instead of a snapshot; zero starts with a snapshot. If etcd has
     /// compacted these changes, a snapshot still comes first, but a lossless watch ends with COMPACTED.
     int64_t start_revision = 0;

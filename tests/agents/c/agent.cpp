@@ -7,8 +7,8 @@
 
 class Agent {
 public:
-    Agent(const etcd::Config &config, const std::string &cache_dir)
-        : client_(etcd::Client::connect(config, cache_dir)), elections_(client_), services_(client_)
+    explicit Agent(const etcd::Config &config)
+        : client_(etcd::Client::connect(config)), elections_(client_), services_(client_)
     {
     }
 
@@ -89,7 +89,8 @@ int main(int argc, char **argv)
         config.endpoints.assign(argv + (argc > 2 ? 2 : argc), argv + argc);
         const char *cache_dir = std::getenv("GOCORE_ETCD_AGENT_CACHE");
         config.lazy = cache_dir != nullptr;
-        Agent agent(config, cache_dir == nullptr ? "" : cache_dir);
+        config.cache_dir = cache_dir == nullptr ? "" : cache_dir;
+        Agent agent(config);
         emit(R"({"event":"connected"})");
         for (std::string line; command != "close" && std::getline(std::cin, line);) {
             command = string_field(line, "do");

@@ -50,6 +50,23 @@ fn each_header_compiles_alone_with_and_without_exceptions() {
     });
 }
 
+/// So that object files of different versions, or with and without exceptions, share no inline function.
+#[test]
+fn the_inline_namespace_has_the_minor_version() {
+    needs!(Cplusplus);
+    let dir = tempfile::tempdir().expect("a directory");
+    let version = concat!("v", env!("CARGO_PKG_VERSION_MAJOR"), "_", env!("CARGO_PKG_VERSION_MINOR"));
+    for (exceptions, suffix) in [("-fexceptions", ""), ("-fno-exceptions", "_without_exceptions")] {
+        let mut compiler = compiler("g++", "c++17");
+        compiler.args([exceptions, "-fsyntax-only"]);
+        let program = format!(
+            "#include <gocore_etcd/duration.hpp>\n\
+             static_assert(std::is_same_v<gocore::etcd::Timeout, gocore::etcd::{version}{suffix}::Timeout>);\n"
+        );
+        assert_compiles(compiler, dir.path(), "cpp", &program);
+    }
+}
+
 /// The rule stands above `Handle` in handle.hpp.
 #[test]
 fn a_program_with_one_lock_compiles_no_containers_that_it_can_do_without() {

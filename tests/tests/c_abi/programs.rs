@@ -406,12 +406,6 @@ async fn a_program_may_have_objects_with_and_without_exceptions() {
 }
 
 #[tokio::test]
-async fn a_program_may_have_objects_that_were_compiled_with_an_older_header() {
-    needs!(Cplusplus);
-    run(compile_mixed("mixed_versions.cpp", &["-DOLDER"]), Vec::new()).await;
-}
-
-#[tokio::test]
 #[ignore = "takes long; `cargo xtask test --all` runs it"]
 async fn memcheck_finds_no_error_and_nothing_lost_in_the_c_programs() {
     // Only definite leaks count: memcheck reports the memory of threads that still run at the end as possibly lost.

@@ -13,7 +13,6 @@ _FLAGS = {
     "no_exceptions.cpp": ["-fno-exceptions"],
     "options.cpp": ["-std=gnu++20"],
     "formats.cpp": ["-DFMT_HEADER_ONLY"],
-    "mixed_versions.cpp": [],
 }
 
 

@@ -1,4 +1,4 @@
-"""Compares the public C++ types: their names and sizes, and the type and order of their public fields."""
+"""Compares the public C++ types: their names, and the type and order of their public fields."""
 
 import re
 from collections.abc import Iterable, Iterator
@@ -14,7 +14,7 @@ _RECORDS = (CursorKind.STRUCT_DECL, CursorKind.CLASS_DECL)
 _SCOPES = (*_RECORDS, CursorKind.CLASS_TEMPLATE, CursorKind.ENUM_DECL, CursorKind.NAMESPACE)
 _ITEMS = (*_SCOPES, CursorKind.FIELD_DECL, CursorKind.ENUM_CONSTANT_DECL, CursorKind.TYPE_ALIAS_DECL)
 _NAMESPACE = "gocore::etcd::"
-_PUBLIC_ABI_TAG = re.compile(r'#define GOCORE_ETCD_(?!DETAIL_).*abi_tag\("(\w+)"\)')
+_INLINE_NAMESPACE = re.compile(r"\bv\d+_\d+::")
 
 
 def breaks(old: Tree, new: Tree) -> Iterator[str]:
@@ -28,8 +28,6 @@ def breaks(old: Tree, new: Tree) -> Iterator[str]:
             old_fields, new_fields = _field_names(before), _field_names(after)
             if new_fields[: len(old_fields)] != old_fields:
                 yield f"{name} had the fields {', '.join(old_fields)}, and has {', '.join(new_fields)}"
-            if before.type.get_size() != after.type.get_size() and _abi_tag(old, before) == _abi_tag(new, after):
-                yield f"{name} has another size, and no new ABI tag"
         elif before.kind not in _SCOPES and _definition(before) != _definition(after):
             yield f"{name} was {_definition(before)}, and is {_definition(after)}"
 
@@ -46,14 +44,13 @@ def _walk(items: Iterable[Cursor], scope: str) -> Iterator[tuple[str, Cursor]]:
     for item in filter(_is_public, items):
         if item.kind == CursorKind.CXX_BASE_SPECIFIER and item.referenced is not None:
             yield from _walk(item.referenced.get_children(), scope)
+        elif item.kind == CursorKind.NAMESPACE and _INLINE_NAMESPACE.fullmatch(f"{item.spelling}::"):
+            yield from _walk(item.get_children(), scope)
         elif item.is_definition() and item.kind in _ITEMS:
             if scope.startswith(_NAMESPACE):
                 yield scope.removeprefix(_NAMESPACE) + item.spelling, item
             if item.kind in _SCOPES:
                 yield from _walk(item.get_children(), f"{scope}{item.spelling}::")
-            elif item.kind == CursorKind.TYPE_ALIAS_DECL:
-                # A struct that was renamed keeps its fields under its old name.
-                yield from _walk(item.type.get_canonical().get_fields(), f"{scope}{item.spelling}::")
 
 
 def _is_public(item: Cursor) -> bool:
@@ -70,13 +67,4 @@ def _definition(item: Cursor) -> str:
 
 
 def _spelling(of: Type) -> str:
-    return str(of.get_canonical().spelling).replace(_NAMESPACE, "")
-
-
-def _abi_tag(tree: Tree, record: Cursor) -> list[str]:
-    # libclang does not expose this attribute. All public structs get it from one macro.
-    children = record.type.get_canonical().get_declaration().get_children()
-    if not any(child.kind == CursorKind.UNEXPOSED_ATTR for child in children):
-        return []
-    headers = sorted((tree.root / "include").rglob("*.hpp"))
-    return [tag for header in headers for tag in _PUBLIC_ABI_TAG.findall(header.read_text())]
+    return _INLINE_NAMESPACE.sub("", of.get_canonical().spelling).replace(_NAMESPACE, "")

@@ -22,6 +22,7 @@ _FUNCTIONS = (
     CursorKind.FUNCTION_TEMPLATE,
 )
 _OTHERS = (CursorKind.ENUM_DECL, CursorKind.TYPE_ALIAS_DECL, CursorKind.VAR_DECL)
+_INLINE_NAMESPACE = re.compile(r"v\d+_\d+")
 _ERROR_PARAMETER = re.compile(r"\bError &error\)")
 
 
@@ -117,11 +118,13 @@ class _Writer:
 
 
 def _public(scope: Cursor, namespaces: list[str]) -> Iterator[Cursor]:
-    """Yield the declarations in the nested namespaces, without those of further ones such as `detail`."""
+    """Yield the declarations in the nested namespaces and in that of the version, without those of `detail`."""
     for cursor in scope.get_children():
         if namespaces:
             if cursor.kind == CursorKind.NAMESPACE and cursor.spelling == namespaces[0]:
                 yield from _public(cursor, namespaces[1:])
+        elif cursor.kind == CursorKind.NAMESPACE and _INLINE_NAMESPACE.fullmatch(cursor.spelling):
+            yield from _public(cursor, [])
         elif cursor.kind in _CLASSES + _FUNCTIONS + _OTHERS and cursor.semantic_parent.kind == CursorKind.NAMESPACE:
             is_only_announced = cursor.kind in _CLASSES and not cursor.is_definition()
             if not is_only_announced:

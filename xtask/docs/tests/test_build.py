@@ -42,7 +42,7 @@ def test_a_c_function_needs_a_comment(write):
 def test_cpp_overloads_share_one_text_and_a_function_without_any_is_reported(write):
     header = """
         // Title
-        #define BEGIN namespace gocore::etcd {
+        #define BEGIN namespace gocore::etcd { inline namespace v1_2 {
         BEGIN
         namespace detail { class Error {}; int hidden(); }
         using detail::Error;
@@ -60,7 +60,7 @@ def test_cpp_overloads_share_one_text_and_a_function_without_any_is_reported(wri
         };
         /// A client.
         class Client : public WithLocks<Client> {};
-        }
+        } }
     """
     reference = cpp.read(write("a.hpp", header))
     assert reference.undocumented == ["Client::bare"]

@@ -34,13 +34,13 @@ int main(int argc, char **argv)
     CHECK(thrown_by([&] { etcd::ConfigSource::file(folder.string(), "none").warnings(); }) == GOCORE_ETCD_STATUS_NOT_FOUND);
     CHECK(thrown_by([&] { file.history(); }) == GOCORE_ETCD_STATUS_UNSUPPORTED);
 
-    etcd::ConfigHistoryOptions recording;
+    etcd::ConfigSourceOptions recording;
     recording.history_max_versions = 4;
     CHECK(thrown_by([&] { client.config_source("history", recording); }) == GOCORE_ETCD_STATUS_INVALID_ARGUMENT);
     recording.history = true;
     const auto source = client.config_source("history", recording);
     const auto zip = [&] { return client.kv().get(client.key({"config", "history", "zip"}))->value; };
-    etcd::ConfigMessageOptions options;
+    etcd::ConfigSaveOptions options;
     options.message = "from the file";
     const auto first = source.save_from(file, options);
     CHECK(zip() == "01234");

@@ -59,7 +59,7 @@ static void test_read_and_write()
     CHECK(!manager.last_error());
     for (const auto &[port, why] : {std::pair{"0", "port must not be 0"}, std::pair{"1", "port 1 is taken"}}) {
         etcd::Error error;
-        CHECK(!manager.write(std::string(R"({"host": "b", "port": )") + port + "}", 0s, error));
+        CHECK(!manager.write(std::string(R"({"host": "b", "port": )") + port + "}", {}, error));
         CHECK(error.status() == GOCORE_ETCD_STATUS_INVALID_ARGUMENT);
         CHECK(std::string(error.what()).find(why) != std::string::npos);
         CHECK(!manager.last_error());
@@ -113,8 +113,10 @@ static void test_watch(etcd::Client &client)
 static void test_start_with_last_accepted(char **argv)
 {
     const Directory directory;
+    etcd::Config config = config_of(argv);
+    config.cache_dir = settings_of(directory).path;
     for (const char *stored : {R"({"port": 81})", R"({"port": 1})"}) {
-        const auto client = etcd::Client::connect(config_of(argv), /* cache_dir */ settings_of(directory).path);
+        const auto client = etcd::Client::connect(config);
         const auto source = client.config_source("last-accepted");
         source.save(stored);
         auto settings = settings_of(directory);
@@ -215,7 +217,7 @@ static void an_update_fails_if_its_function_throws()
     etcd::Error error;
     CHECK(!manager.update(throwing_update, error) && is_update_error(error));
     Recorder<etcd::Error> results;
-    manager.update_async(throwing_update, 0s, [&](const etcd::Error &result) { results.add(result); });
+    manager.update_async(throwing_update, {}, [&](const etcd::Error &result) { results.add(result); });
     CHECK(is_update_error(results.nth(0)));
     const auto with_nul = [](std::string_view) { return R"({"host": "b", "port": 80})" + std::string(1, '\0'); };
     CHECK(!manager.update(with_nul, error) && manager.get() == R"({"host":"a","port":80})");
@@ -262,18 +264,18 @@ static void test_async_calls()
         done.add();
     };
     auto manager = etcd::ConfigManager::create(settings_of(directory));
-    manager.read_async(0s, succeeds);
+    manager.read_async({}, succeeds);
     done.wait_until(1);
-    manager.write_async(R"({"host": "b", "port": 81})", 0s, succeeds);
+    manager.write_async(R"({"host": "b", "port": 81})", {}, succeeds);
     done.wait_until(2);
     CHECK(manager.get() == R"({"host":"b","port":81})");
-    manager.start_watch_async(0s, succeeds);
+    manager.start_watch_async({}, succeeds);
     done.wait_until(3);
-    manager.update_async([](std::string_view) { return R"({"host": "c", "port": 82})"; }, 0s, succeeds);
+    manager.update_async([](std::string_view) { return R"({"host": "c", "port": 82})"; }, {}, succeeds);
     done.wait_until(4);
     CHECK(manager.get() == R"({"host":"c","port":82})");
     etcd::Error error;
-    CHECK(!manager.write_async("{", 0s, [](const etcd::Error &) { std::abort(); }, error) && error);
+    CHECK(!manager.write_async("{", {}, [](const etcd::Error &) { std::abort(); }, error) && error);
 }
 
 /// Destroying a manager waits for its running validator, which may use local variables until then.
@@ -314,7 +316,7 @@ static void destroyed_before_it_validates(char **argv)
     {
         auto manager = etcd::ConfigManager::create(settings);
         settings = {};
-        manager.read_async(0s, [&](const etcd::Error &error) { failed = static_cast<bool>(error); });
+        manager.read_async({}, [&](const etcd::Error &error) { failed = static_cast<bool>(error); });
         // Wait until the call of the validator is queued for dispatch().
         pollfd ready = {client.dispatch_fd(), POLLIN, 0};
         CHECK(poll(&ready, 1, 60000) == 1);

@@ -132,8 +132,8 @@ static void test_candidacy(etcd::Client &client)
     };
     auto candidacy = client.candidacy("cpp/cand", "stands", {}, handler);
     leading.wait_until(1);
-    // standing() is the older name of state(). place() is the number of candidates ahead.
-    CHECK(candidacy.is_leader() && candidacy.standing() == Standing::leading && candidacy.place() == 0);
+    // place() is the number of candidates ahead.
+    CHECK(candidacy.is_leader() && candidacy.state() == Standing::leading && candidacy.place() == 0);
     auto leadership = candidacy.leadership();
     CHECK(leadership && leadership->token() == candidacy.token() && leadership->key() == candidacy.key());
     delete_leader_key(client, candidacy.key());

@@ -8,7 +8,7 @@
 
 static void test_semaphore_and_readers(const etcd::Client &client)
 {
-    etcd::SharedLockOptions limit_two, reader, invalid;
+    etcd::LockOptions limit_two, reader, invalid;
     limit_two.limit = 2;
     reader.shared = true;
     invalid.limit = -1;

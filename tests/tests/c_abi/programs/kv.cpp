@@ -28,7 +28,7 @@ static void keys_and_values(etcd::Client &client)
     CHECK(kv.list(etcd::Range::between("/cpp/1", "/cpp/2")).entries.size() == 1);
     CHECK(client.key({"a/", "", "b"}) == "/go-core/a/b" && client.prefix() == "/go-core");
     CHECK(thrown_by([&] { kv.get(""); }) == GOCORE_ETCD_STATUS_INVALID_ARGUMENT);
-    CHECK(thrown_by([&] { kv.put("k", "v", {unknown_lease, 0ms}); }) == GOCORE_ETCD_STATUS_NOT_FOUND);
+    CHECK(thrown_by([&] { kv.put("k", "v", {unknown_lease}); }) == GOCORE_ETCD_STATUS_NOT_FOUND);
     etcd::Error error;
     CHECK(!kv.get("", {}, error) && error.status() == GOCORE_ETCD_STATUS_INVALID_ARGUMENT);
     CHECK(!kv.get("/absent", {}, error) && !error);
@@ -120,6 +120,13 @@ static void test_serializable_get(etcd::Client &client)
     etcd::GetOptions before;
     before.revision = changed - 1;
     CHECK(client.kv().get(keys[0], before.serializable())->value == "v");
+    // The two fields are independent, in whichever order they are set.
+    CHECK(before.revision == changed - 1);
+    before.revision = changed;
+    CHECK(etcd::detail::to_c(before).serializable == 1 && client.kv().get(keys[0], before)->value == "w");
+    Range range = Range(keys[0]).serializable();
+    range.revision = changed - 1;
+    CHECK(etcd::detail::to_c(range).serializable == 1 && client.kv().list(range).entries.at(0).value == "v");
     before.revision = -1;
     CHECK(thrown_by([&] { client.kv().get(keys[0], before); }) == GOCORE_ETCD_STATUS_INVALID_ARGUMENT);
 }

@@ -28,18 +28,35 @@ static void sorted_and_filtered(const etcd::Kv &kv)
     CHECK(sorts(etcd::SortBy::mod_revision, "cba") && sorts(etcd::SortBy::version, "cab"));
     CHECK(sorts(etcd::SortBy::value, "bca"));
 
-    etcd::Range range = etcd::Range::prefix("/");
-    CHECK(letters(kv.list_filtered(range, {first + 1, 0, 0}).entries) == "ac");
-    CHECK(letters(kv.list_filtered(range, {0, first + 4, 0}).entries) == "ab");
-    const etcd::RevisionFilter filter{0, 0, first + 4};
-    CHECK(letters(kv.commit(etcd::Txn().then(etcd::Op::get(range, filter))).results.at(0).entries) == "bc");
-    CHECK(thrown_by([&] { kv.list_filtered(range, {0, -1, 0}); }) == GOCORE_ETCD_STATUS_INVALID_ARGUMENT);
+    const auto bounded = [](int64_t etcd::Range::*bound, int64_t revision) {
+        etcd::Range range = etcd::Range::prefix("/");
+        range.*bound = revision;
+        return range;
+    };
+    CHECK(letters(kv.list(bounded(&etcd::Range::min_create_revision, first + 1)).entries) == "ac");
+    CHECK(letters(kv.list(bounded(&etcd::Range::min_mod_revision, first + 4)).entries) == "ab");
+    CHECK(thrown_by([&] { kv.list(bounded(&etcd::Range::min_mod_revision, -1)); }) ==
+          GOCORE_ETCD_STATUS_INVALID_ARGUMENT);
+    // A delete or a watch that ignored a bound would cover other keys than the listing.
+    for (const auto bound :
+         {&etcd::Range::min_create_revision, &etcd::Range::min_mod_revision, &etcd::Range::max_mod_revision}) {
+        const etcd::Range some = bounded(bound, first);
+        CHECK(thrown_by([&] { kv.remove(some); }) == GOCORE_ETCD_STATUS_INVALID_ARGUMENT);
+        CHECK(thrown_by([&] { kv.commit(etcd::Txn().then(etcd::Op::remove(some))); }) ==
+              GOCORE_ETCD_STATUS_INVALID_ARGUMENT);
+        CHECK(thrown_by([&] { return kv.watch(some, [](const auto &) {}); }) == GOCORE_ETCD_STATUS_INVALID_ARGUMENT);
+    }
+    etcd::Range range = bounded(&etcd::Range::max_mod_revision, first + 4);
+    CHECK(letters(kv.commit(etcd::Txn().then(etcd::Op::get(range))).results.at(0).entries) == "bc");
 
+    // The next page keeps the bound, which leaves out "/bb".
+    kv.put("/bb", "");
     range.limit = 1;
-    const etcd::Listing page = kv.list_filtered(range, filter);
+    const etcd::Listing page = kv.list(range);
+    kv.remove("/bb");
     Recorder<std::string> next;
-    kv.list_filtered_async(range.next_page(page).value(), filter, {},
-                           [&](const etcd::Listing &last, const etcd::Error &) { next.add(letters(last.entries)); });
+    kv.list_async(range.next_page(page).value(), {},
+                  [&](const etcd::Listing &last, const etcd::Error &) { next.add(letters(last.entries)); });
     CHECK(letters(page.entries) == "b" && next.nth(0) == "c");
     range.sort_by(etcd::SortBy::value);
     CHECK(thrown_by([&] { range.next_page(page); }) == GOCORE_ETCD_STATUS_INVALID_ARGUMENT);

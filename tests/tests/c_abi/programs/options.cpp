@@ -1,14 +1,10 @@
 // The options of every call as designated initializers (C++20), without a warning about the fields that are left out.
 #include "check.hpp"
 
-static_assert(std::is_same_v<etcd::SharedLockOptions, etcd::LockOptions>);
-static_assert(std::is_same_v<etcd::ConfigHistoryOptions, etcd::ConfigSourceOptions>);
-static_assert(std::is_same_v<etcd::ConfigMessageOptions, etcd::ConfigSaveOptions>);
-
 /// Only compiled.
 [[maybe_unused]] static void other_calls(const etcd::Client &client, const std::shared_ptr<etcd::CustomSource> &custom)
 {
-    (void)etcd::Client::connect_with({.tls = etcd::Tls{.ca_file = "ca.pem"}, .close_timeout = 1.5s}, {.cache_dir = "c"});
+    (void)etcd::Client::connect({.tls = etcd::Tls{.ca_file = "ca.pem"}, .close_timeout = 1.5s, .cache_dir = "c"});
     (void)client.campaign("a", "me", {.ttl = 2.5s, .timeout = 1ns});
     (void)client.once("a", {.every = 0.5h, .ttl = 2.5s, .retry = true});
     (void)client.register_service({"api", "1", "a:80"}, {.ttl = 2.5s}, {.interval = 0.5s, .timeout = 1ns});
@@ -16,7 +12,7 @@ static_assert(std::is_same_v<etcd::ConfigMessageOptions, etcd::ConfigSaveOptions
     (void)client.kv().publish("a", "b", {.ttl = 2.5s, .background = true});
     (void)client.kv().watch("a", {.prev_kv = true}, [](const auto &) {});
     client.kv().put("a", "b", {.timeout = 2.5s});
-    client.kv().get("a", {.timeout = 2.5s});
+    client.kv().get("a", {.timeout = 2.5s, .is_serializable = true});
     etcd::ConfigSource::custom(custom, {.poll_interval = 0.5s, .request_timeout = 1.5s});
 }
 

@@ -41,13 +41,12 @@ static void test_strings_with_nul(etcd::Client &client)
     config.username = "app";
     config.password.clear();
     config.lazy = true;
-    etcd::ConnectOptions options;
-    options.metric_labels = {{"cluster", "east"}};
-    const auto labelled = etcd::Client::connect_with(config, options);
+    config.metric_labels = {{"cluster", "east"}};
+    const auto labelled = etcd::Client::connect(config);
     CHECK(labelled.metrics().find("gocore_etcd_connected{cluster=\"east\"} 0\n") != std::string::npos);
     CHECK(labelled.set_password("new", error) && !error);
-    options.password_file = "/";
-    CHECK(!etcd::Client::connect_with(config, options, error));
+    config.password_file = "/";
+    CHECK(!etcd::Client::connect(config, error));
     CHECK(std::string(error.what()).find("password_file: is not a file") != std::string::npos);
 }
 
