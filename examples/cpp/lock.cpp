@@ -16,10 +16,8 @@ namespace etcd = gocore::etcd;
 /// The work. etcd refuses its write if another client owns the lock by the time the write arrives.
 static void work(etcd::Client &client, etcd::Lock &lock)
 {
-    // One second of work. If the lock is lost meanwhile, stop: the next owner may begin at any moment. The timeout is a
-    // point in time, because a remaining duration could be 0, which is no timeout.
-    const auto end = std::chrono::steady_clock::now() + 1s;
-    if (lock.wait_lost(end)) {
+    // One second of work. If the lock is lost meanwhile, stop: the next owner may begin at any moment.
+    if (lock.wait_lost(1s)) {
         std::cout << "lost: stop here\n";
         return;
     }

@@ -5,6 +5,7 @@
 #include "macros.hpp"
 
 #include <chrono>
+#include <optional>
 #include <type_traits>
 #include <utility>
 
@@ -14,7 +15,7 @@ GOCORE_ETCD_BEGIN
 /// The unit of the times that calls return.
 using Milliseconds = std::chrono::milliseconds;
 /// No timeout.
-inline constexpr Milliseconds wait_forever{GOCORE_ETCD_WAIT_FOREVER};
+inline constexpr Milliseconds wait_forever = Milliseconds::max();
 
 namespace detail {
 
@@ -61,119 +62,118 @@ template <typename Time> constexpr Time converted(Time time) noexcept { return t
 
 } // namespace detail
 
-/// Milliseconds that every std::chrono::duration converts to. A fraction of a millisecond is rounded, but never to
-/// zero. What does not fit is the longest duration. std::format and fmt format it as std::chrono::milliseconds. Before
-/// fmt 10, include fmt first, unless the build defines FMT_HEADER_ONLY, FMT_SHARED or SPDLOG_FMT_EXTERNAL.
-template <typename Count> class BasicDuration : public std::chrono::duration<Count, std::milli> {
-    using Base = std::chrono::duration<Count, std::milli>;
-
+/// A TTL, an interval, or a timeout in the settings. Zero selects the default. An interval or a timeout that is too
+/// long, such as max(), is the longest possible. Such a TTL or period of a job is refused.
+///
+/// Every std::chrono::duration converts to it. A fraction of a millisecond is rounded, but never to zero. What does not
+/// fit is the longest duration. std::format and fmt format it as std::chrono::milliseconds. Before fmt 10, include fmt
+/// first, unless the build defines FMT_HEADER_ONLY, FMT_SHARED or SPDLOG_FMT_EXTERNAL.
+class Duration : public Milliseconds {
 public:
-    constexpr BasicDuration() noexcept : Base(0) {}
-    constexpr explicit BasicDuration(Count milliseconds) noexcept : Base(milliseconds) {}
+    constexpr Duration() noexcept : Milliseconds(0) {}
+    constexpr explicit Duration(rep milliseconds) noexcept : Milliseconds(milliseconds) {}
     template <typename Integer, std::enable_if_t<std::is_integral_v<Integer>, int> = 0>
-    constexpr explicit BasicDuration(Integer milliseconds) noexcept : Base(milliseconds)
+    constexpr explicit Duration(Integer milliseconds) noexcept : Milliseconds(milliseconds)
     {
     }
     template <typename Rep, typename Period>
-    constexpr BasicDuration(std::chrono::duration<Rep, Period> given) noexcept : Base(detail::to_ticks<Base>(given))
+    constexpr Duration(std::chrono::duration<Rep, Period> given) noexcept
+        : Milliseconds(detail::to_ticks<Milliseconds>(given))
     {
     }
     /// Also accepts what converts to milliseconds, such as a std::atomic of them.
-    template <typename T, detail::IfConverts<T, Base, BasicDuration> = 0>
-    constexpr BasicDuration(T &&given) : Base(detail::converted<Base>(std::forward<T>(given)))
+    template <typename T, detail::IfConverts<T, Milliseconds, Duration> = 0>
+    constexpr Duration(T &&given) : Milliseconds(detail::converted<Milliseconds>(std::forward<T>(given)))
     {
     }
 
 private:
     // For fmt 10 and later.
-    friend constexpr Base format_as(BasicDuration duration) noexcept { return duration; }
+    friend constexpr Milliseconds format_as(Duration given) noexcept { return given; }
 };
 
-/// A TTL, an interval, or a timeout in the settings. Zero selects the default. An interval or a timeout that is too
-/// long, such as max(), is the longest possible. Such a TTL or period of a job is refused.
-using Duration = BasicDuration<Milliseconds::rep>;
-
-/// How long a call may take: any std::chrono::duration, or a point in time. A duration of zero is the call's default.
-/// -1 ms (`wait_forever`) and max() are no timeout; any other duration of more than a year is refused. Computed
-/// timeouts are best passed as a point in time. If that has passed, the call is a single try, as with any other negative
-/// duration, and with NaN. A single try only waits for etcd, within the client's request timeout, and not for other
-/// owners of a lock or leadership. A call that can do nothing but wait then only checks the current state. For
-/// `wait_for`, 1 ms is a single try too.
-class Timeout : public Milliseconds {
+/// How long a call may take: any std::chrono::duration, or a point in time. `{}` is the call's default. `wait_forever`
+/// and max() are no timeout; any other duration of more than a year is refused.
+///
+/// A duration of zero or less, NaN, and a point in time that has passed make the call a single try. It only waits for
+/// etcd, within the client's request timeout, and not for other owners of a lock or leadership. A call that can do
+/// nothing but wait then only checks the current state. For `wait_for`, 1 ms is a single try too.
+class Timeout {
 public:
-    constexpr Timeout() noexcept : Milliseconds(0) {}
+    constexpr Timeout() noexcept {}
     template <typename Rep, typename Period>
-    constexpr Timeout(std::chrono::duration<Rep, Period> limit) noexcept : Milliseconds(encode(limit))
+    constexpr Timeout(std::chrono::duration<Rep, Period> limit) noexcept : limit_(rounded(limit))
     {
     }
     template <typename SinceEpoch>
     constexpr Timeout(std::chrono::time_point<std::chrono::steady_clock, SinceEpoch> until) noexcept
-        : Milliseconds(epoch + detail::to_ticks<std::chrono::nanoseconds>(until.time_since_epoch()).count() / 1000)
+        : until_(Clock::time_point(detail::to_ticks<Clock::duration>(until.time_since_epoch())))
     {
     }
     /// Also accepts what converts to a point in time, such as a std::atomic of one.
     template <typename T, detail::IfConverts<const T &, std::chrono::steady_clock::time_point, Timeout> = 0>
-    constexpr Timeout(const T &until) : Timeout(detail::converted<std::chrono::steady_clock::time_point>(until))
+    constexpr Timeout(const T &until) : Timeout(detail::converted<Clock::time_point>(until))
     {
     }
 
     /// Whether no time is left, so that the call is a single try.
-    bool is_single_try() const noexcept { return time_left() < wait_forever; }
+    bool is_single_try() const noexcept
+    {
+        const std::optional<Milliseconds> left = time_left();
+        return left && left->count() <= 0;
+    }
     /// The timeout for C functions that send a request.
-    int64_t for_request() const noexcept
-    {
-        const Milliseconds timeout = time_left();
-        return timeout < wait_forever ? 0 : timeout.count();
-    }
+    int64_t for_request() const noexcept { return to_c(/*single_try=*/0); }
     /// The timeout for C functions that wait for something else.
-    int64_t for_wait() const noexcept
-    {
-        const Milliseconds timeout = time_left();
-        return timeout < wait_forever ? 1 : timeout.count();
-    }
+    int64_t for_wait() const noexcept { return to_c(/*single_try=*/1); }
 
 private:
-    // A point in time is stored in the same number as a duration, as `epoch` plus the clock's microseconds. So the
-    // options of calls have the same size as in version 0.1.0. No duration is stored as a number below `min_duration`.
-    static constexpr int64_t min_duration = Milliseconds::min().count() / 2;
-    static constexpr int64_t epoch = min_duration + min_duration / 2;
+    using Clock = std::chrono::steady_clock;
 
     template <typename Rep, typename Period>
-    static constexpr Milliseconds encode(std::chrono::duration<Rep, Period> limit) noexcept
+    static constexpr Milliseconds rounded(std::chrono::duration<Rep, Period> limit) noexcept
     {
-        const auto rounded = detail::to_ticks<Milliseconds>(limit);
-        if (rounded > detail::year && limit >= limit.max())
-            return Milliseconds::max();
-        // A time that has just run out must not be rounded to `wait_forever`.
-        if (rounded == wait_forever && detail::to_ticks<std::chrono::nanoseconds>(limit) != wait_forever)
-            return Milliseconds(-2);
-        return rounded.count() < min_duration ? Milliseconds(min_duration) : rounded;
+        const auto milliseconds = detail::to_ticks<Milliseconds>(limit);
+        return milliseconds > detail::year && limit >= limit.max() ? wait_forever : milliseconds;
     }
 
-    Milliseconds time_left() const noexcept
+    /// Empty for the default.
+    std::optional<Milliseconds> time_left() const noexcept
     {
-        if (count() >= min_duration)
-            return *this == Milliseconds::max() ? wait_forever : Milliseconds(count());
-        const std::chrono::steady_clock::time_point until(std::chrono::microseconds(count() - epoch));
+        if (!until_)
+            return limit_;
         // Compared first, because the difference to time_point::min() would overflow.
-        const auto now = std::chrono::steady_clock::now();
-        if (until <= now)
-            return Milliseconds(-2);
-        const auto left = std::chrono::ceil<Milliseconds>(until - now);
+        const auto now = Clock::now();
+        if (*until_ <= now)
+            return Milliseconds(0);
+        const auto left = detail::to_ticks<Milliseconds>(*until_ - now);
         return left > detail::year ? wait_forever : left;
     }
+
+    int64_t to_c(int64_t single_try) const noexcept
+    {
+        const std::optional<Milliseconds> left = time_left();
+        if (!left)
+            return 0;
+        if (*left == wait_forever)
+            return GOCORE_ETCD_WAIT_FOREVER;
+        return left->count() <= 0 ? single_try : left->count();
+    }
+
+    // At most one of them is set.
+    std::optional<Milliseconds> limit_;
+    std::optional<Clock::time_point> until_;
 };
 
 GOCORE_ETCD_END
 
 #if defined(__cpp_lib_format) || (__cplusplus >= 202002L && defined(_LIBCPP_VERSION) && _LIBCPP_VERSION >= 170000)
 #include <format>
-template <typename Count, typename Char>
-struct std::formatter<gocore::etcd::BasicDuration<Count>, Char>
-    : std::formatter<std::chrono::duration<Count, std::milli>, Char> {
+template <typename Char>
+struct std::formatter<gocore::etcd::Duration, Char> : std::formatter<std::chrono::milliseconds, Char> {
     // The inherited function of libc++ deduces the type of its argument, and refuses a derived class.
     template <typename Context>
-    typename Context::iterator format(std::chrono::duration<Count, std::milli> duration, Context &context) const
+    typename Context::iterator format(std::chrono::milliseconds duration, Context &context) const
     {
         return std::formatter<decltype(duration), Char>::format(duration, context);
     }
@@ -188,9 +188,8 @@ struct std::formatter<gocore::etcd::BasicDuration<Count>, Char>
 #include <fmt/core.h>
 #endif
 #if defined(FMT_VERSION) && FMT_VERSION < 100000
-template <typename Count, typename Char>
-struct fmt::formatter<gocore::etcd::BasicDuration<Count>, Char>
-    : fmt::formatter<std::chrono::duration<Count, std::milli>, Char> {};
+template <typename Char>
+struct fmt::formatter<gocore::etcd::Duration, Char> : fmt::formatter<std::chrono::milliseconds, Char> {};
 #endif
 
 #endif

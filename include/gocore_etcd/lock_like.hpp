@@ -26,7 +26,7 @@ public:
     const CType *get() const noexcept { return handle_.get(); }
     /// Why it was lost. `none` while it is held, and after it was released.
     LossReason loss_reason() const noexcept { return static_cast<LossReason>(Reason(handle_.get())); }
-    /// Waits until it is no longer held. False if it still is after `timeout` (zero: no timeout), and on an error.
+    /// Waits until it is no longer held. False if it still is after `timeout` (default: none), and on an error.
     bool wait_lost(Timeout timeout, const CancelToken *cancel, Error &error) const noexcept
     {
         return WaitLost(handle_.get(), timeout.for_wait(), detail::handle_of(cancel), detail::ErrorOut(error)) ==

@@ -7,7 +7,7 @@
 #if __cplusplus >= 201703L
 GOCORE_ETCD_BEGIN
 
-/// Options for publishing a key. See gocore_etcd_publish_options. A `ttl` or `timeout` of 0 is the default.
+/// Options for publishing a key. See gocore_etcd_publish_options. A `ttl` of 0 is the default.
 struct PublishOptions {
     Duration ttl = {};
     Timeout timeout = {};

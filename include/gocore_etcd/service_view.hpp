@@ -164,8 +164,8 @@ public:
     {
         report(instance, gocore_etcd_service_view_report_success);
     }
-    /// Waits until the instances were read and there are at least `min_instances` of them. `timeout`: zero is no
-    /// timeout. False on an error. See gocore_etcd_service_view_wait_synced.
+    /// Waits until the instances were read and there are at least `min_instances` of them. `timeout`: by default there
+    /// is none. False on an error. See gocore_etcd_service_view_wait_synced.
     bool wait_synced(size_t min_instances, Timeout timeout, const CancelToken *cancel, Error &error) const noexcept
     {
         return gocore_etcd_service_view_wait_synced(handle_.get(), min_instances, timeout.for_wait(),

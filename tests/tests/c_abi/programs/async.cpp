@@ -172,32 +172,32 @@ static void test_keys_and_values(etcd::Client &client)
     kv.get_async("/loop/absent", {}, [&](std::optional<etcd::Entry> entry, const etcd::Error &error) {
         CHECK(!error && !entry && ++loop.ended);
     });
-    kv.list_async(etcd::Range::prefix("/loop/"), 0s, [&](const etcd::Listing &listing, const etcd::Error &error) {
+    kv.list_async(etcd::Range::prefix("/loop/"), {}, [&](const etcd::Listing &listing, const etcd::Error &error) {
         CHECK(!error && listing.entries.size() == 1 && ++loop.ended);
     });
     loop.wait_until(5);
     const auto plan = etcd::Txn().when(etcd::Compare::absent("/loop/2")).then(etcd::Op::put("/loop/2", "two"));
-    kv.commit_async(plan, 0s, [&](const etcd::TxnResult &result, const etcd::Error &error) {
+    kv.commit_async(plan, {}, [&](const etcd::TxnResult &result, const etcd::Error &error) {
         CHECK(!error && result.succeeded && result.results.size() == 1 && ++loop.ended);
     });
     loop.wait_until(6);
-    kv.remove_async(etcd::Range::prefix("/loop/"), 0s, [&](uint64_t deleted, const etcd::Error &error) {
+    kv.remove_async(etcd::Range::prefix("/loop/"), {}, [&](uint64_t deleted, const etcd::Error &error) {
         CHECK(!error && deleted == 2 && ++loop.ended);
     });
     loop.wait_until(7);
     // The handler gets errors of the server. Invalid arguments are refused by the call itself.
     constexpr int64_t unknown_lease = 77;
-    kv.put_async("/loop/1", "", {unknown_lease, 0s}, [&](int64_t revision, const etcd::Error &error) {
+    kv.put_async("/loop/1", "", {unknown_lease}, [&](int64_t revision, const etcd::Error &error) {
         CHECK(revision == 0 && error.status() == GOCORE_ETCD_STATUS_NOT_FOUND && ++loop.ended);
     });
     loop.wait_until(8);
     const auto never = [](const auto &, const etcd::Error &) { CHECK(false); };
     CHECK(thrown_by([&] { kv.get_async("", {}, never); }) == GOCORE_ETCD_STATUS_INVALID_ARGUMENT);
-    CHECK(thrown_by([&] { kv.list_async("", 0s, never); }) == GOCORE_ETCD_STATUS_INVALID_ARGUMENT);
+    CHECK(thrown_by([&] { kv.list_async("", {}, never); }) == GOCORE_ETCD_STATUS_INVALID_ARGUMENT);
     CHECK(thrown_by([&] { kv.put_async("", "", {}, never); }) == GOCORE_ETCD_STATUS_INVALID_ARGUMENT);
-    CHECK(thrown_by([&] { kv.remove_async("", 0s, never); }) == GOCORE_ETCD_STATUS_INVALID_ARGUMENT);
+    CHECK(thrown_by([&] { kv.remove_async("", {}, never); }) == GOCORE_ETCD_STATUS_INVALID_ARGUMENT);
     const auto wrong = etcd::Txn().then(etcd::Op::put("", ""));
-    CHECK(thrown_by([&] { kv.commit_async(wrong, 0s, never); }) == GOCORE_ETCD_STATUS_INVALID_ARGUMENT);
+    CHECK(thrown_by([&] { kv.commit_async(wrong, {}, never); }) == GOCORE_ETCD_STATUS_INVALID_ARGUMENT);
     CHECK(client.dispatch() == 0);
 }
 
@@ -209,21 +209,21 @@ static void test_lock_and_leadership(etcd::Client &client)
     std::optional<etcd::Lock> lock;
     client.lock_async("loop", {}, [&](std::optional<etcd::Lock> taken, const etcd::Error &) {
         lock = std::move(taken);
-        lock->unlock_async(0s, ended);
+        lock->unlock_async({}, ended);
     });
     loop.wait_until(1);
     CHECK(!lock->is_held());
     std::optional<etcd::Leadership> leadership;
     client.campaign_async("loop", "me", {}, [&](std::optional<etcd::Leadership> taken, const etcd::Error &) {
         leadership = std::move(taken);
-        leadership->resign_async(0s, ended);
+        leadership->resign_async({}, ended);
     });
     loop.wait_until(2);
     CHECK(!leadership->is_leader());
     auto candidacy = client.candidacy("loop", "me", {}, [](const etcd::CandidacyState &, const etcd::Error &) {});
-    candidacy.resign_async(0s, ended);
+    candidacy.resign_async({}, ended);
     loop.wait_until(3);
-    client.close_async(0s, ended);
+    client.close_async({}, ended);
     loop.wait_until(4);
     CHECK(thrown_by([&] { client.kv().get("k"); }) == GOCORE_ETCD_STATUS_CLOSED);
 }

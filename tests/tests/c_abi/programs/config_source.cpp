@@ -85,12 +85,12 @@ static void test_async_calls(etcd::Client &client)
         reported.add();
     });
     reported.wait_until(1);
-    source.load_async(0s, [&](etcd::ConfigDocument document, const etcd::Error &error) {
+    source.load_async({}, [&](etcd::ConfigDocument document, const etcd::Error &error) {
         CHECK(document.json == R"({"a":1})" && document.revision > 0 && !error);
         reported.add();
     });
     reported.wait_until(2);
-    client.config_source("cpp-absent").load_async(0s, [&](const etcd::ConfigDocument &document, const etcd::Error &error) {
+    client.config_source("cpp-absent").load_async({}, [&](const etcd::ConfigDocument &document, const etcd::Error &error) {
         CHECK(document.json.empty() && error.status() == GOCORE_ETCD_STATUS_NOT_FOUND);
         reported.add();
     });
@@ -130,7 +130,7 @@ static void test_lazy_connect()
     config.request_timeout = 200ms;
     auto client = etcd::Client::connect(config);
     etcd::Error error;
-    client.config_source("cpp-lazy").load(0s, error);
+    client.config_source("cpp-lazy").load({}, error);
     CHECK(error.status() == GOCORE_ETCD_STATUS_UNAVAILABLE || error.status() == GOCORE_ETCD_STATUS_DEADLINE_EXCEEDED);
     config.lazy = false;
     config.dial_timeout = 200ms;

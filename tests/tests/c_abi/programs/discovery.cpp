@@ -29,12 +29,12 @@ static void test_discover(etcd::Client &client)
 
     Recorder<etcd::Instances> async_instances;
     Recorder<std::vector<std::string>> async_names;
-    client.discover_async("cpp/shop", 0s, [&](etcd::Instances reported, const etcd::Error &error) {
+    client.discover_async("cpp/shop", {}, [&](etcd::Instances reported, const etcd::Error &error) {
         CHECK(!error);
         async_instances.add(std::move(reported));
     });
     CHECK(async_instances.nth(0).instances == instances.instances && async_instances.nth(0).problems.size() == 1);
-    client.services_async(0s, [&](std::vector<std::string> reported, const etcd::Error &) {
+    client.services_async({}, [&](std::vector<std::string> reported, const etcd::Error &) {
         async_names.add(std::move(reported));
     });
     CHECK(async_names.nth(0) == names);

@@ -60,7 +60,7 @@ struct Resources {
     void start_async_calls(etcd::Client &client, const std::string &name, HandlerCounts &pending)
     {
         client.lock_async(name, {}, pending.handler<std::optional<etcd::Lock>, etcd::Error>());
-        other.unlock_async(0s, pending.handler<etcd::Error>());
+        other.unlock_async({}, pending.handler<etcd::Error>());
         client.kv().put_async("/finish/put", "v", {}, pending.handler<int64_t, etcd::Error>());
     }
 };
@@ -71,7 +71,7 @@ static void check_finished(Resources &resources, const HandlerCounts &pending, i
     CHECK(pending.called >= called_before + 3 && pending.lost == 0 && pending.freed == 5);
     etcd::Error error;
     const auto never = [](const etcd::Error &) { CHECK(false); };
-    CHECK(!resources.lock.unlock_async(0s, never, error) && error.status() == GOCORE_ETCD_STATUS_CLOSED);
+    CHECK(!resources.lock.unlock_async({}, never, error) && error.status() == GOCORE_ETCD_STATUS_CLOSED);
 }
 
 static void destructor_dispatches_pending_handlers(char **argv)

@@ -156,10 +156,10 @@ static void test_registry(etcd::Client &client)
     etcd::DescriptorUpdate update;
     update.metadata = billing.metadata;
     update.metadata->erase("a");
-    CHECK(fail_each_alloc([&](etcd::Error &error) { CHECK(registration->update(update, 0s, error) == !error); }) >= 1);
+    CHECK(fail_each_alloc([&](etcd::Error &error) { CHECK(registration->update(update, {}, error) == !error); }) >= 1);
     Counter done;
     const auto count = [&](const etcd::Error &) { done.add(); };
-    CHECK(fail_each_alloc([&](etcd::Error &error) { registration->update_async(update, 0s, count, error); }) >= 2);
+    CHECK(fail_each_alloc([&](etcd::Error &error) { registration->update_async(update, {}, count, error); }) >= 2);
     done.wait_until(1);
     CHECK(fail_each_alloc([&](etcd::Error &error) {
               const auto on_done = [&](std::optional<etcd::Registration>, const etcd::Error &) { done.add(); };
@@ -174,10 +174,10 @@ static void test_discovery(etcd::Client &client)
     const etcd::Descriptor billing{"memory/found", long_text, long_text, {{"a", long_text}}};
     const auto registration = client.register_service(billing);
     CHECK(fail_each_alloc([&](etcd::Error &error) {
-              const auto found = client.discover("memory/found", 0s, error);
+              const auto found = client.discover("memory/found", {}, error);
               CHECK(found.instances.size() == (error ? 0 : 1));
           }) >= 5);
-    CHECK(fail_each_alloc([&](etcd::Error &error) { CHECK(client.services(0s, error).empty() == bool(error)); }) >= 1);
+    CHECK(fail_each_alloc([&](etcd::Error &error) { CHECK(client.services({}, error).empty() == bool(error)); }) >= 1);
     const auto view = client.service_view("memory/found");
     view.wait_synced(1);
     CHECK(fail_each_alloc([&](etcd::Error &error) { CHECK(view.instances(error).empty() == bool(error)); }) >= 5);
@@ -191,7 +191,7 @@ static void test_configuration(etcd::Client &client)
     auto source = client.config_source("memory");
     source.save(json);
     CHECK(fail_each_alloc([&](etcd::Error &error) {
-              const auto document = source.load(0s, error);
+              const auto document = source.load({}, error);
               CHECK(error ? document.json.empty() : document.json == json);
           }) == 1);
     etcd::ConfigManagerSettings settings;

@@ -80,19 +80,19 @@ static void test_async_calls(etcd::Client &client)
     freed.wait_until(1);
     etcd::DescriptorUpdate update;
     update.address = "10.0.0.6:80";
-    registration->update_async(update, 0s, counted([](const etcd::Error &error) { CHECK(!error); }));
+    registration->update_async(update, {}, counted([](const etcd::Error &error) { CHECK(!error); }));
     freed.wait_until(2);
     CHECK(registration->info().address == "10.0.0.6:80");
-    registration->pause_async(0s, counted([](const etcd::Error &error) { CHECK(!error); }));
+    registration->pause_async({}, counted([](const etcd::Error &error) { CHECK(!error); }));
     freed.wait_until(3);
     CHECK(registration->state() == etcd::RegistrationState::paused && stored_value(client, *registration).empty());
-    registration->resume_async(0s, counted([](const etcd::Error &error) { CHECK(!error); }));
+    registration->resume_async({}, counted([](const etcd::Error &error) { CHECK(!error); }));
     freed.wait_until(4);
     registration->pause();
     CHECK(stored_value(client, *registration).empty());
     registration->resume();
     CHECK(!stored_value(client, *registration).empty());
-    registration->deregister_async(0s, counted([](const etcd::Error &error) { CHECK(!error); }));
+    registration->deregister_async({}, counted([](const etcd::Error &error) { CHECK(!error); }));
     freed.wait_until(5);
     done.wait_until(5);
 
@@ -103,7 +103,7 @@ static void test_async_calls(etcd::Client &client)
     CHECK(error.status() == GOCORE_ETCD_STATUS_INVALID_ARGUMENT);
     CHECK(std::string(error.what()).find("id: ") != std::string::npos);
     update.metadata = {{"key", nul}};
-    CHECK(!registration->update_async(update, 0s, counted([](const etcd::Error &) {}), error) && error);
+    CHECK(!registration->update_async(update, {}, counted([](const etcd::Error &) {}), error) && error);
     freed.wait_until(7);
     done.wait_until(5);
 }

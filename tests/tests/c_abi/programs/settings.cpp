@@ -52,7 +52,7 @@ static void durations_are_read_as_any_type()
     CHECK(settings.get<nanoseconds>("a") == 250us && settings.get<milliseconds>("a") == 1ms);
     CHECK(settings.get<minutes>("b") == 90min && settings.get<hours>("b") == 2h && settings.get<seconds>("c") == -1s);
     CHECK(settings.get<duration<double>>("a").count() == 0.00025 && settings.get<hours>("d") == 8760000h);
-    CHECK(settings.get<etcd::Timeout>("b") == 90min && !settings.get<std::optional<seconds>>("none"));
+    CHECK(settings.get<etcd::Timeout>("b").for_wait() == 90 * 60000 && !settings.get<std::optional<seconds>>("none"));
     CHECK(thrown_by([&] { settings.get<nanoseconds>("d"); }) == GOCORE_ETCD_STATUS_MALFORMED);
     CHECK(thrown_by([&] { settings.get<duration<unsigned>>("c"); }) == GOCORE_ETCD_STATUS_MALFORMED);
     CHECK(thrown_by([&] { settings.get<duration<int8_t>>("b"); }) == GOCORE_ETCD_STATUS_MALFORMED);

@@ -11,12 +11,24 @@ using Clock = std::chrono::steady_clock;
 static_assert(std::is_convertible_v<std::chrono::seconds, etcd::Timeout>);
 static_assert(std::is_convertible_v<Clock::time_point, etcd::Timeout>);
 
-// Fractions of a millisecond never become 0 (the default) or -1 ms (no timeout).
-static_assert(etcd::Timeout(1ns) == 1ms && etcd::Timeout(1001us) == 2ms && etcd::Timeout(1e-9s) == 1ms);
-static_assert(etcd::Timeout(-1ns) == -2ms && etcd::Timeout(-0.9ms) == -2ms && etcd::Timeout(0.0s) == 0ms);
-static_assert(etcd::Timeout(2.5s) == 2500ms && etcd::Duration(std::chrono::duration<double>(0.1)) == 100ms);
+// Arithmetic would be meaningless for a point in time, and for the default.
+static_assert(!std::is_convertible_v<etcd::Timeout, std::chrono::milliseconds>);
+
+static_assert(etcd::Duration(std::chrono::duration<double>(0.1)) == 100ms);
 static_assert(etcd::Duration(std::chrono::duration<int, std::ratio<1, 3>>(1)) == 334ms && etcd::Duration(1ns) == 1ms);
 static_assert(etcd::Duration(std::chrono::hours::max()) == std::chrono::milliseconds::max());
+
+/// `for_wait` and `for_request` are the `timeout_ms` for C, where 0 is the default and -1 is no timeout.
+static void test_rounding()
+{
+    const auto is = [](etcd::Timeout timeout, int64_t milliseconds) {
+        return !timeout.is_single_try() && timeout.for_wait() == milliseconds && timeout.for_request() == milliseconds;
+    };
+    CHECK(is(1ns, 1) && is(1001us, 2) && is(1e-9s, 1) && is(2.5s, 2500) && is(etcd::Duration(2s), 2000));
+    CHECK(is({}, 0) && is(etcd::wait_forever, GOCORE_ETCD_WAIT_FOREVER));
+    for (const etcd::Timeout timeout : std::initializer_list<etcd::Timeout>{0ms, 0.0s, -1ns, -0.9ms, -1ms})
+        CHECK(timeout.is_single_try());
+}
 
 template <typename... Durations> static void test_max_is_no_timeout()
 {
@@ -43,9 +55,7 @@ static void test_any_duration(char **argv)
 /// timeout has already passed.
 static void test_huge_timeouts()
 {
-    static_assert(etcd::Timeout(std::chrono::hours::max()) == std::chrono::milliseconds::max());
-    // `for_wait` is the `timeout_ms` that is passed to C functions that wait, such as for a lock.
-    CHECK(etcd::Timeout(Clock::time_point::max()).for_wait() == etcd::wait_forever.count());
+    CHECK(etcd::Timeout(Clock::time_point::max()).for_wait() == GOCORE_ETCD_WAIT_FOREVER);
     for (const etcd::Timeout timeout : {etcd::Timeout(std::chrono::hours::min()), etcd::Timeout(Clock::time_point::min())})
         CHECK(timeout.is_single_try());
 }
@@ -61,7 +71,7 @@ static void test_classes_that_convert_to_times()
     etcd::LockOptions options{shared};
     CHECK(options.ttl == 2s);
     const AnyValue any;
-    CHECK((options.ttl = any) == 3s && (options.timeout = any) == 3s);
+    CHECK((options.ttl = any) == 3s && (options.timeout = any).for_wait() == 3000);
     const etcd::Duration ttl{size_t{4000} + options.shared};
     CHECK((options.ttl = std::cref(ttl)) == 4s && (options.ttl = shared) == 2s);
     std::atomic<etcd::Duration> ours{ttl};
@@ -70,19 +80,8 @@ static void test_classes_that_convert_to_times()
     const std::atomic<Clock::time_point> deadline{Clock::now() + 1h};
     const etcd::Timeout timeout(deadline);
     options.timeout = std::cref(timeout);
-    CHECK(options.timeout == etcd::Timeout(deadline.load()));
-}
-
-/// The fields of options are still durations, as in earlier versions.
-static void test_fields_are_durations()
-{
-    etcd::LockOptions options;
-    options.timeout = 2s;
-    options.timeout += 500ms;
-    const std::chrono::milliseconds length = options.timeout;
-    CHECK(length == 2500ms && options.timeout.count() == 2500 && options.timeout > 1s);
-    options.timeout = {};
-    CHECK(options.timeout == 0ms && etcd::LockOptions().timeout == 0ms);
+    const etcd::Milliseconds left(options.timeout.for_wait());
+    CHECK(left > 50min && left <= 1h);
 }
 
 /// With a timeout that has passed, a call does not wait for other owners, but acquires what is free.
@@ -129,10 +128,10 @@ static void test_future_deadline(etcd::Client &client)
     }
 }
 
-/// 0 and -1 ms mean no timeout for calls that wait for other owners.
+/// A call that waits for other owners has no timeout by default.
 static void test_no_timeout(etcd::Client &client)
 {
-    for (const auto timeout : {0ms, etcd::wait_forever}) {
+    for (const auto timeout : {etcd::Timeout(), etcd::Timeout(etcd::wait_forever)}) {
         auto held = client.lock("limits/none");
         etcd::LockOptions options;
         options.timeout = timeout;
@@ -151,15 +150,16 @@ static void test_no_timeout(etcd::Client &client)
 int main(int, char **argv)
 {
     auto client = etcd::Client::connect(config_of(argv));
-    test_fields_are_durations();
+    test_rounding();
     test_classes_that_convert_to_times();
     test_huge_timeouts();
     using namespace std::chrono;
     test_max_is_no_timeout<nanoseconds, milliseconds, hours, duration<float>, duration<int32_t>, duration<uint64_t>>();
     test_any_duration(argv);
+    test_past_deadline(client, 0ms);
     test_past_deadline(client, -1ns);
     test_past_deadline(client, Clock::now());
-    test_past_deadline(client, -2ms);
+    test_past_deadline(client, -1ms);
     test_past_deadline(client, -1h);
     test_future_deadline(client);
     test_no_timeout(client);
