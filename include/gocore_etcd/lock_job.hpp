@@ -2,6 +2,7 @@
 #ifndef GOCORE_ETCD_LOCK_JOB_HPP
 #define GOCORE_ETCD_LOCK_JOB_HPP
 
+#include "held.hpp"
 #include "lock.hpp"
 #include "lock_contenders.hpp"
 
@@ -171,11 +172,9 @@ std::vector<Job> jobs_of(const gocore_etcd_job_listing *listing)
 template <typename Client> class WithJobs {
 public:
     /// Starts the job `name` if no host has started it in this period. Empty if one has, while the lock `name` is
-    /// taken, and on an error. Keep the result, as in `if (auto run = client.once(name, options))`: a temporary unlocks
-    /// before the body of the `if` runs. Stop the work if the run's lock is lost, or runs can overlap. After an error,
-    /// the period may run only with `retry`. See gocore_etcd_job_once.
-    [[nodiscard]] std::optional<JobRun> once(const std::string &name, const OnceOptions &options,
-                                          Error &error) const noexcept
+    /// taken, and on an error. Stop the work if the run's lock is lost, or runs can overlap. After an error, the period
+    /// may run only with `retry`. See gocore_etcd_job_once.
+    [[nodiscard]] Held<JobRun> once(const std::string &name, const OnceOptions &options, Error &error) const noexcept
     {
         const gocore_etcd_once_options c_options = detail::to_c(options);
         const char *text = detail::c_name(name, error);
@@ -226,7 +225,7 @@ public:
     std::vector<Job> jobs(Error &error) const noexcept { return jobs({}, error); }
 
 #if GOCORE_ETCD_HAS_EXCEPTIONS
-    [[nodiscard]] std::optional<JobRun> once(const std::string &name, const OnceOptions &options) const
+    [[nodiscard]] Held<JobRun> once(const std::string &name, const OnceOptions &options) const
     {
         return detail::or_throw([&](Error &error) { return once(name, options, error); });
     }

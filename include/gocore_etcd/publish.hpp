@@ -2,6 +2,7 @@
 #ifndef GOCORE_ETCD_PUBLISH_HPP
 #define GOCORE_ETCD_PUBLISH_HPP
 
+#include "held.hpp"
 #include "publication.hpp"
 
 #if __cplusplus >= 201703L
@@ -37,8 +38,8 @@ public:
     /// Writes a key and keeps it in etcd until Publication::unpublish. If another process overwrites it under a lease,
     /// the state becomes `conflict`. That is final, also after the other process has removed the key: publish it again.
     /// Empty on an error. See gocore_etcd_kv_publish.
-    [[nodiscard]] std::optional<Publication> publish(std::string_view key, std::string_view value,
-                                                     const PublishOptions &options, Error &error) const noexcept
+    [[nodiscard]] Held<Publication> publish(std::string_view key, std::string_view value, const PublishOptions &options,
+                                            Error &error) const noexcept
     {
         const gocore_etcd_publish_options c_options = detail::to_c(options);
         gocore_etcd_publication *publication = nullptr;
@@ -62,8 +63,7 @@ public:
     }
 
     // The same calls with default arguments.
-    [[nodiscard]] std::optional<Publication> publish(std::string_view key, std::string_view value,
-                                                     Error &error) const noexcept
+    [[nodiscard]] Held<Publication> publish(std::string_view key, std::string_view value, Error &error) const noexcept
     {
         return publish(key, value, {}, error);
     }

@@ -125,7 +125,7 @@ const CORRECT_USES: &str = r#"
     lock = client.lock("a");
     lock = Lock();
     static_cast<void>(client.lock("a"));
-    if (client.try_lock("a")) {}
+    if (client.try_lock("a").has_value()) {}
     const auto watch = client.kv().watch("a", [](const auto &) {});
     client.config_source("a").load();
     client.lock_async("a", {}, [](auto, auto) {});
@@ -169,6 +169,58 @@ fn a_compiler_warns_of_each_statement_that_discards_what_it_has_acquired() {
                 "{command:?}\n{printed}"
             );
         }
+    });
+}
+
+/// What programs do with the result of a call that acquires something.
+const HELD_RESULTS: &str = r#"
+#include <gocore_etcd.hpp>
+using namespace gocore::etcd;
+#define ONLY_A_VARIABLE_IS_TESTED(...) \
+    static_assert(std::is_constructible_v<bool, decltype(__VA_ARGS__) &> && \
+                  !std::is_constructible_v<bool, decltype(__VA_ARGS__)>)
+std::optional<Lock> use(const Client &client, Error &error, void (&handler)(const CandidacyState &, const Error &))
+{
+    ONLY_A_VARIABLE_IS_TESTED(client.try_lock("a"));
+    ONLY_A_VARIABLE_IS_TESTED(client.try_lock("a", error));
+    ONLY_A_VARIABLE_IS_TESTED(client.lock("a", error));
+    ONLY_A_VARIABLE_IS_TESTED(client.try_campaign("a", "me"));
+    ONLY_A_VARIABLE_IS_TESTED(client.campaign("a", "me", error));
+    ONLY_A_VARIABLE_IS_TESTED(client.candidacy("a", "me", {}, handler, error));
+    ONLY_A_VARIABLE_IS_TESTED(client.once("a", {}));
+    ONLY_A_VARIABLE_IS_TESTED(client.register_service({}, error));
+    ONLY_A_VARIABLE_IS_TESTED(client.kv().publish("a", "b", error));
+    auto lock = client.try_lock("a");
+    std::optional<Lock> plain = client.try_lock("a");
+    plain = client.try_lock("a");
+    lock = std::move(plain);
+    lock = client.lock("a");
+    lock = std::nullopt;
+    lock = {};
+    while (!(lock = client.try_lock("a")) || lock == std::nullopt) {}
+#ifdef DEDUCED
+    std::optional deduced = client.try_lock("a");
+#endif
+    return client.try_lock("a");
+}
+"#;
+
+/// In both cases the body of an `if` would run without the lock.
+#[test]
+fn a_temporary_lock_cannot_be_tested_and_no_optional_is_deduced_around_it() {
+    needs!(Cplusplus);
+    check_unless_cached("held_results", file!(), || {
+        let dir = tempfile::tempdir().expect("a directory");
+        let mut command = compiler("g++", "c++17");
+        command.arg("-fsyntax-only");
+        assert_compiles(command, dir.path(), "cpp", HELD_RESULTS);
+
+        let source = dir.path().join("deduced.cpp");
+        fs::write(&source, HELD_RESULTS).expect("written");
+        let mut command = compiler("g++", "c++17");
+        let output = command.args(["-fsyntax-only", "-DDEDUCED"]).arg(&source).output().expect("the compiler runs");
+        let printed = String::from_utf8_lossy(&output.stderr);
+        assert!(!output.status.success() && printed.contains("write `auto`"), "{printed}");
     });
 }
 

@@ -14,7 +14,7 @@ _PAGES = {
     "Keys and watches": "keys* kv* entr* put range* pages presence previous* watch*",
     "Transactions": "*transactions txn* guards",
     "Leases and published keys": "*lease* publish* publication",
-    "Locks and jobs": "lock* contenders loss* jobs",
+    "Locks and jobs": "lock* held contenders loss* jobs",
     "Elections": "election* leader* candidacy",
     "Services": "services descriptor registry *registration* discovery service*",
     "Settings and documents": "config*manager config*",

@@ -56,7 +56,7 @@ static void test_campaign(etcd::Client &client)
     options.timeout = 100ms;
     CHECK(thrown_by([&] { return client.campaign("cpp/lead", "two", options); }) ==
           GOCORE_ETCD_STATUS_DEADLINE_EXCEEDED);
-    CHECK(!client.try_campaign("cpp/lead", "two") && client.try_campaign("cpp/tried", "one")->is_leader());
+    CHECK(!client.try_campaign("cpp/lead", "two").has_value() && client.try_campaign("cpp/tried", "one")->is_leader());
     one.proclaim("uno");
     CHECK(one.identity() == "uno" && seen.nth(2)->identity() == "uno" && seen.nth(2)->token() == one.token());
     auto leader = client.leader("cpp/lead");
@@ -90,7 +90,7 @@ static void test_nul_in_arguments(etcd::Client &client)
     CHECK(thrown_by([&] { return client.campaign(with_nul, "i"); }) == GOCORE_ETCD_STATUS_INVALID_ARGUMENT);
     CHECK(thrown_by([&] { client.leader(with_nul); }) == GOCORE_ETCD_STATUS_INVALID_ARGUMENT);
     etcd::Error error;
-    CHECK(!client.campaign("k", with_nul, {}, error) &&
+    CHECK(!client.campaign("k", with_nul, {}, error).has_value() &&
           std::string(error.what()).find("identity: ") != std::string::npos);
     // If another program has written such an identity, it is returned completely.
     client.kv().put("/go-core/elections/cpp/nul/foreign", with_nul);

@@ -9,7 +9,7 @@ static void fail_to_register(const etcd::Client &client, const etcd::HealthCheck
     etcd::RegisterOptions options;
     options.timeout = 1s;
     etcd::Error error;
-    CHECK(!client.register_service({"shop", "1", "shop.example:80"}, options, health, error) && error);
+    CHECK(!client.register_service({"shop", "1", "shop.example:80"}, options, health, error).has_value() && error);
 }
 
 static void waits_for_a_slow_check(const etcd::Client &client)

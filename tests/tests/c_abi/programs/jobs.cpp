@@ -13,10 +13,11 @@ static void test_semaphore_and_readers(const etcd::Client &client)
     reader.shared = true;
     invalid.limit = -1;
     const auto first = client.lock("shared", limit_two), second = client.lock("shared", limit_two);
-    CHECK(!client.try_lock("shared", limit_two) && !client.try_lock("shared"));
+    CHECK(!client.try_lock("shared", limit_two).has_value() && !client.try_lock("shared").has_value());
     const auto third = client.try_lock("shared", reader);
     etcd::Error error;
-    CHECK(!client.lock("shared", invalid, error) && std::string(error.what()).find("limit") != std::string::npos);
+    CHECK(!client.lock("shared", invalid, error).has_value());
+    CHECK(std::string(error.what()).find("limit") != std::string::npos);
 
     const auto all = client.contenders("shared");
     CHECK(third && all.size() == 3 && all[1].token == second.token() && all[1].limit == 2 && all[2].limit == 0);
@@ -34,20 +35,20 @@ static void test_jobs(const etcd::Client &client)
 {
     etcd::OnceOptions options;
     etcd::Error error;
-    CHECK(!client.once("job", options, error) && error.status() == GOCORE_ETCD_STATUS_INVALID_ARGUMENT);
+    CHECK(!client.once("job", options, error).has_value() && error.status() == GOCORE_ETCD_STATUS_INVALID_ARGUMENT);
     const etcd::WallTime due(std::chrono::milliseconds(1234567));
     options.due = due;
     {
         const auto held = client.lock("held");
         auto impatient = options;
         impatient.timeout = std::chrono::seconds(2);
-        CHECK(!client.once("held", impatient, error) && !error);
+        CHECK(!client.once("held", impatient, error).has_value() && !error);
     }
     const auto run = client.once("job", options);
     CHECK(run && run->due() == due && run->attempt() == 1 && run->lock().is_held());
     CHECK(client.jobs().at(0).state == etcd::JobState::running);
     run->fail("no disk");
-    CHECK(!run->lock().is_held() && !client.once("job", options, error) && !error);
+    CHECK(!run->lock().is_held() && !client.once("job", options, error).has_value() && !error);
     const auto job = client.jobs().at(0);
     CHECK(job.name == "job" && job.state == etcd::JobState::failed && job.reason == "no disk" && job.due == due);
     CHECK(job.token == run->lock().token() && job.pid == getpid() && job.attempt == 1 && job.started > due);

@@ -27,7 +27,7 @@ int main(int, char **argv)
 
     auto lock = client->lock("plain", {}, error);
     CHECK(lock && lock->is_held());
-    CHECK(!client->try_lock("plain", {}, error) && !error);
+    CHECK(!client->try_lock("plain", {}, error).has_value() && !error);
     Counter lost, taken;
     const auto subscription = lock->on_lost([&] { lost.add(); }, error);
     force_loss(*client, *lock);
@@ -44,7 +44,8 @@ int main(int, char **argv)
     const auto leadership = client->campaign("plain", "plain", {}, error);
     CHECK(leadership && !error && leadership->identity(error) == "plain");
     CHECK(leadership->proclaim("plainer", {}, error) && client->leader("plain", {}, error)->identity() == "plainer");
-    CHECK(!client->campaign("plain", " ", {}, error) && error.status() == GOCORE_ETCD_STATUS_INVALID_ARGUMENT);
+    CHECK(!client->campaign("plain", " ", {}, error).has_value());
+    CHECK(error.status() == GOCORE_ETCD_STATUS_INVALID_ARGUMENT);
     Counter worked;
     const auto run = client->run_as_leader(
         "plain/work", "plain", {},
@@ -58,7 +59,7 @@ int main(int, char **argv)
 
     auto registration = client->register_service({"plain", "one", "here"}, {}, error);
     CHECK(registration && !error && registration->info(error).address == "here");
-    CHECK(!client->register_service({"plain", "one", " "}, {}, error) && error);
+    CHECK(!client->register_service({"plain", "one", " "}, {}, error).has_value() && error);
     CHECK(client->discover("plain", {}, error).instances.size() == 1 && !error);
     const auto view = client->service_view("plain", error);
     CHECK(view && view->wait_synced(1, {}, nullptr, error) && view->pick(error)->id == "one");

@@ -21,7 +21,8 @@ int main(int, char **argv)
     const auto client = etcd::Client::connect({.endpoints = {argv[1]}, .dial_timeout = 1min, .request_timeout = 1min});
 
     const auto reader = client.lock("options", {.shared = true});
-    CHECK(client.try_lock("options", {.ttl = 20s, .shared = true}) && !client.try_lock("options"));
+    CHECK(client.try_lock("options", {.ttl = 20s, .shared = true}).has_value());
+    CHECK(!client.try_lock("options").has_value());
 
     const auto source = client.config_source("options", {.history = true});
     source.save(R"({"port": 1})", {.if_revision = 0, .message = "first"});

@@ -17,7 +17,7 @@ static void test_strings_with_nul(etcd::Client &client)
 {
     const std::string with_nul("job\0s", 5);
     etcd::Error error;
-    CHECK(!client.lock(with_nul, {}, error) && error.status() == GOCORE_ETCD_STATUS_INVALID_ARGUMENT);
+    CHECK(!client.lock(with_nul, {}, error).has_value() && error.status() == GOCORE_ETCD_STATUS_INVALID_ARGUMENT);
     CHECK(std::string(error.what()).find("key: ") != std::string::npos);
     CHECK(thrown_by([&] { return client.try_lock(with_nul); }) == GOCORE_ETCD_STATUS_INVALID_ARGUMENT);
     CHECK(thrown_by([&] { client.key({with_nul}); }) == GOCORE_ETCD_STATUS_INVALID_ARGUMENT);
@@ -63,7 +63,7 @@ static void test_locks(etcd::Client &client)
     {
         auto lock = client.lock("cpp");
         CHECK(lock.is_held() && lock.token() > 0 && lock.key() == "/go-core/locks/cpp");
-        CHECK(!client.try_lock("cpp"));
+        CHECK(!client.try_lock("cpp").has_value());
         CHECK(thrown_by([&] { return client.lock("cpp", options); }) == GOCORE_ETCD_STATUS_DEADLINE_EXCEEDED);
         etcd::Error error;
         CHECK(!lock.wait_lost(10ms, nullptr, error) && !error);

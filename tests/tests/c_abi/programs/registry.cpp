@@ -150,7 +150,7 @@ static void test_invalid_descriptors(etcd::Client &client)
     };
     for (const auto &descriptor : wrong) {
         etcd::Error error;
-        CHECK(!client.register_service(descriptor, {}, error));
+        CHECK(!client.register_service(descriptor, {}, error).has_value());
         CHECK(error.status() == GOCORE_ETCD_STATUS_INVALID_ARGUMENT);
     }
 }
