@@ -274,9 +274,9 @@ impl Lock {
         self.owner.ended()
     }
 
-    /// A future that completes when the lock is no longer held: true if it was lost, false if it was released (by
-    /// [`Lock::unlock`], by dropping it, by closing the client). For handlers that must not run after an ordinary
-    /// release.
+    /// A future that completes once it is known how the lock has ended: true if it was lost, false if it was released
+    /// (by [`Lock::unlock`], by dropping it, by closing the client). For handlers that must not run after an ordinary
+    /// release. A loss that [`Lock::unlock`] finds counts too.
     ///
     /// # Cancel safety
     /// Safe.

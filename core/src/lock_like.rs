@@ -3,6 +3,8 @@
 
 use std::time::Duration;
 
+use futures_util::FutureExt;
+
 use crate::base::error::Result;
 use crate::base::loss_reason::LossReason;
 use crate::election::Leadership;
@@ -12,6 +14,8 @@ use crate::protocol::kv_client::PutOptions;
 
 /// Something that is held until it is released or lost: a lock, a leadership or a lease.
 pub trait Losable: Send + Sync + 'static {
+    /// Waits until it is no longer held. See [`Lock::lost`].
+    fn ended(&self) -> impl Future<Output = ()> + Send + 'static + use<Self>;
     /// Waits until it is lost (true) or released (false). See [`Lock::loss`].
     fn loss(&self) -> impl Future<Output = bool> + Send + 'static;
     /// See [`Lock::loss_reason`].
@@ -33,8 +37,11 @@ pub trait LockLike: Losable {
 }
 
 macro_rules! losable {
-    ($($held:ident),*) => {$(
+    ($($held:ident: $ended:ident),*) => {$(
         impl Losable for $held {
+            fn ended(&self) -> impl Future<Output = ()> + Send + 'static + use<> {
+                self.$ended().map(drop)
+            }
             fn loss(&self) -> impl Future<Output = bool> + Send + 'static {
                 self.loss()
             }
@@ -72,5 +79,5 @@ macro_rules! lock_like {
     )*};
 }
 
-losable!(Lock, Leadership, Lease);
+losable!(Lock: lost, Leadership: lost, Lease: loss);
 lock_like!(Lock: is_held, Leadership: is_leader);

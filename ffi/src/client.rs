@@ -231,9 +231,9 @@ fn key_from_parts(
 /// Calls in flight fail with CLOSED at once, and a write may or may not be applied. So wait for the callbacks of your
 /// writes first. Later calls that need etcd fail too. See "Closing" in docs/connecting.md.
 ///
-/// Stop your work first, or it can overlap with the next owner's: callbacks for a loss do not run. Only the work of
-/// gocore_etcd_election_run is asked to stop. Closing waits briefly for it before it releases the leadership, unless
-/// that work is the caller. See "Ending a program" in docs/connecting.md.
+/// The work of gocore_etcd_election_run is asked to stop, and closing waits briefly for it, unless it is the caller. If
+/// it still runs then, its leadership is lost and left to expire. Stop any other work first, or it can overlap with the
+/// next owner's: its callbacks for a loss do not run. See "Ending a program" in docs/connecting.md.
 ///
 /// `timeout_ms`: 0 is the configuration's `close_timeout_ms`, else 10 s. Releasing takes at most 5 s of it; the rest is
 /// for callbacks that still run.

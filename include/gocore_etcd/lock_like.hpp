@@ -32,7 +32,7 @@ public:
         return WaitLost(handle_.get(), timeout.for_wait(), detail::handle_of(cancel), detail::ErrorOut(error)) ==
                GOCORE_ETCD_STATUS_OK;
     }
-    /// Runs `handler()` once when it is lost, but not when it is released or its client is closed. Empty on an error.
+    /// Runs `handler()` once when it is lost, but not when it is released, also by closing. Empty on an error.
     template <typename Handler> Subscription on_lost(Handler &&handler, Error &error) const noexcept
     {
         return detail::subscribe(std::forward<Handler>(handler), error, [&](auto... args) {

@@ -94,9 +94,10 @@ class Client(
         Calls in flight raise ClosedError at once, and a write may or may not be applied. Later calls that need etcd
         raise it too. See "Closing" in ``docs/connecting.md``.
 
-        Stop your work first, or it can overlap with the next owner's. Closing tells it to stop, but waits only briefly,
-        and only for ``run_as_leader`` and the ``with`` blocks of locks, leaderships and runs in other threads or tasks.
-        See "Ending a program" in ``docs/connecting.md``.
+        Closing tells running work to stop. It waits briefly for ``run_as_leader`` and the ``with`` blocks of locks,
+        leaderships and runs in other threads or tasks. If such work still runs then, what it holds is lost and left to
+        expire. Stop any other work first, or it can overlap with the next owner's. See "Ending a program" in
+        ``docs/connecting.md``.
 
         If closing is interrupted, for instance by Ctrl-C, it continues in the background. Another call waits for it,
         and so does program exit.

@@ -26,10 +26,19 @@ macro_rules! losable_methods {
                 crate::shared::call::catch_errors(py, op, || crate::lock_like::reason_name(op, self.0.get(op)?.loss_reason()))
             }
 
-            /// Starts waiting until it is no longer held; the result is true if it was lost, false if it was released.
-            /// The wait does not keep it held.
+            /// Starts waiting until it is no longer held; the result is None. The wait does not keep it held.
             fn wait_lost(&self, py: Python<'_>, timeout_ns: Option<i64>) -> PyResult<Operation> {
                 let call = crate::shared::call::Call::read(concat!($op, ".wait_lost"), timeout_ns);
+                crate::shared::call::catch_errors(py, call.op, || {
+                    use gocore_etcd_core::lock_like::Losable;
+                    let ended = self.0.get(call.op)?.ended();
+                    self.0.start_operation(call, |_| async move { ended.await; Ok(()) }, |py, ()| Ok(py.None()))
+                })
+            }
+
+            /// As `wait_lost`, until it is known whether it was lost (true) or released (false).
+            fn loss(&self, py: Python<'_>) -> PyResult<Operation> {
+                let call = crate::shared::call::Call::read(concat!($op, ".on_lost"), None);
                 crate::shared::call::catch_errors(py, call.op, || {
                     let loss = self.0.get(call.op)?.loss();
                     self.0.start_operation(call, |_| async move { Ok(loss.await) }, |py, lost| lost.into_py_any(py))

@@ -92,14 +92,31 @@ def test_waiters_instances_and_plain_handles_leave_during_the_wait(client, other
         assert other_client.contenders("k")
 
 
-@pytest.mark.parametrize(("ttl", "timeout"), [(600, 2), (2, 5)], ids=["half of the timeout", "the lease"])
+@pytest.mark.parametrize(("ttl", "timeout"), [(4, 2), (2, 5)], ids=["half of the timeout", "the lease"])
 def test_work_that_outlasts_the_wait_is_named_and_gets_no_result(client, other_client, caplog, until, ttl, timeout):  # noqa: PLR0917
+    lost = threading.Event()
     with working(in_block(client.once("k", due=1e9, ttl=ttl))) as (run, outcome):
+        run.on_lost(lost.set)
         client.close(timeout=timeout)
-        assert not other_client.contenders("k")
+        assert lost.wait(60)
         until(lambda: any(ABANDONED in line and run.key in line for line in caplog.messages))
     assert isinstance(outcome.exception(), ClosedError)
-    assert other_client.jobs()[0].state == "interrupted"
+    until(lambda: other_client.jobs()[0].state == "interrupted")
+
+
+def test_a_lock_whose_work_outlasts_the_wait_is_lost_and_kept_even_at_exit(script, other_client):
+    code, stdout, stderr = script.run(f"""{PROGRAM}
+plain = client.lock("plain", ttl=600)
+plain.on_lost(lambda: print("a plain handle is released"))
+hold(lock := client.lock("k", ttl=600))
+lock.on_lost(ended.set)
+client.close()
+ended.wait()
+client.close()
+""")
+    assert (code, stdout) == (0, ""), stderr
+    assert other_client.contenders("k")
+    assert not other_client.contenders("plain")
 
 
 def swallow(call, *args):

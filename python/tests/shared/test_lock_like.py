@@ -151,3 +151,13 @@ def test_a_lock_expires_without_etcd_and_a_write_may_have_been_applied(proxied):
         held.put("/guarded", "v", timeout=60)
     assert refused.value.maybe_applied
     assert held.loss_reason is LossReason.EXPIRED
+
+
+@each_api_and_kind
+def test_a_handler_is_called_for_a_loss_that_the_release_finds(client, acquire):
+    held, lost = acquire(client), threading.Event()
+    held.on_lost(lost.set)
+    client.kv.delete(Range.prefix(held.key + "/"))
+    with pytest.raises(LostError):
+        release(held)
+    assert lost.wait(60)

@@ -197,7 +197,8 @@ async fn closing_keeps_the_leadership_until_the_work_reaches_an_await_or_the_tim
             closing.await.expect("a second call shortens the wait");
         })
         .await;
-        assert!(other.leader("k").await.expect("read").is_none());
+        assert_eq!(other.leader("k").await.expect("read").is_none(), ends_in_time);
+        assert_eq!(leadership.loss().await, !ends_in_time);
         assert_eq!(log.lines(&["whose work still runs", leadership.key()]).len(), usize::from(!ends_in_time));
         end_step.send(()).ok();
         assert_eq!(run.await.expect("no panic").expect_err("closed").kind(), ErrorKind::Closed);

@@ -8,8 +8,9 @@ use std::time::{Duration, Instant};
 
 use etcd_client::DeleteOptions;
 use futures_util::FutureExt;
-use gocore_etcd_core::{Client, ErrorKind, LossReason, Result};
-use gocore_etcd_tests::{Proxy, Server, eventually, repeat_if_stalled};
+use gocore_etcd_core::{Client, ErrorKind, LossReason, Range, Result};
+use gocore_etcd_tests::fixtures::without_timers;
+use gocore_etcd_tests::{Log, Proxy, Server, eventually, repeat_if_stalled};
 use tokio::time::timeout;
 use tracing::subscriber::set_default;
 
@@ -158,5 +159,27 @@ async fn a_loss_is_signalled_before_it_is_logged() {
             eventually(WAIT_TIMEOUT, "the loss is logged", logged).await;
             assert_eq!(*too_early.lock().expect("not poisoned"), Vec::<u32>::new(), "{prefix}: logged first");
         }
+    }
+}
+
+#[tokio::test]
+async fn a_loss_that_the_release_finds_is_reported_logged_and_counted_once() {
+    let server = Server::plain().await;
+    for kind in KINDS {
+        let (ours, log) = (client_of(&server).await, Log::capture("warn"));
+        // The key is not watched while the timers stand still.
+        without_timers(async {
+            let owned = kind.acquire(&ours, "k", TTL).await.expect("free");
+            ours.kv().delete(Range::prefix(format!("{}/", owned.key()))).await.expect("delete");
+            let (is_lost, released) = tokio::join!(owned.wait_and_check_lost(), owned.release());
+            assert!(is_lost && released.is_err_and(|error| error.kind() == ErrorKind::Lost));
+        })
+        .await;
+        ours.close().await.expect("close");
+        let metrics = ours.metrics();
+        let losses: Vec<_> =
+            metrics.lines().filter(|it| it.starts_with("gocore_etcd_losses_total") && !it.ends_with(" 0")).collect();
+        assert!(matches!(losses[..], [line] if line.ends_with(r#"reason="deleted"} 1"#)), "{losses:?}");
+        assert_eq!(log.lines(&["deleted by another client"]).len(), 1);
     }
 }

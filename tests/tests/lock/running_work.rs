@@ -100,22 +100,33 @@ async fn work_under_a_deleted_lock_does_not_delay_closing_and_no_more_can_begin(
 }
 
 #[tokio::test]
-async fn closing_waits_for_work_for_2_5_s_however_long_it_may_take() {
+async fn a_lock_whose_work_outlasts_the_2_5_s_of_closing_is_lost_and_is_the_only_one_that_stays() {
     let server = Server::plain().await;
     let (client, other, log) = (client_of(&server).await, client_of(&server).await, Log::capture("warn"));
-    let _never_ends = lock_with_work(&client, "k", TTL).await;
+    let (slow, _never_ends) = lock_with_work(&client, "k", TTL).await;
+    let (quick, work) = lock_with_work(&client, "quick", TTL).await;
+    let plain = client.lock("plain", TTL).await.expect("lock");
     without_timers(async {
         let mut closing = pin!(client.close_within(TTL));
         assert!(is_pending_for_a_while(&mut closing).await);
+        slow.lost().await;
+        drop(work);
+        assert!(!quick.loss().await && !plain.loss().await);
         advance(Duration::from_millis(2490)).await;
-        assert!(is_pending_for_a_while(&mut closing).await && is_taken(&other, "k").await);
+        assert!(is_pending_for_a_while(&mut closing).await && is_pending_for_a_while(slow.loss()).await);
         advance(Duration::from_millis(20)).await;
         let_tasks_run().await;
         assert_eq!(log.lines(&[ABANDONED]).len(), 1);
         closing.await.expect("close");
-        assert!(!is_taken(&other, "k").await);
+        assert!(slow.loss().await);
+        drop(slow);
+        client.close().await.expect("a second close");
     })
     .await;
+    assert!(!is_taken(&other, "quick").await && !is_taken(&other, "plain").await);
+    let [kept] = &other.contenders("k").await.expect("contenders")[..] else { panic!("it was released") };
+    assert_eq!(kept.pid, std::process::id(), "the session's record stays");
+    assert!(client.metrics().contains(r#"losses_total{kind="lock",reason="closed"} 3"#), "{}", client.metrics());
 }
 
 #[tokio::test]
@@ -124,7 +135,7 @@ async fn closing_does_not_wait_for_work_after_its_lease_has_expired() {
     let server = Server::plain().await;
     let (client, log) = (client_of(&server).await, Log::capture("warn"));
     without_timers(async {
-        let _never_ends = lock_with_work(&client, "k", TTL).await;
+        let (lock, _never_ends) = lock_with_work(&client, "k", TTL).await;
         let mut closing = pin!(client.close());
         assert!(is_pending_for_a_while(&mut closing).await);
         // The lease expires in real time. The client looks at that clock each second.
@@ -133,6 +144,7 @@ async fn closing_does_not_wait_for_work_after_its_lease_has_expired() {
         let_tasks_run().await;
         assert_eq!(log.lines(&[ABANDONED]).len(), 1);
         closing.await.expect("close");
+        assert!(lock.loss().await);
     })
     .await;
 }

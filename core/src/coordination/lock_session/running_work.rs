@@ -1,7 +1,8 @@
 //! The application's work that is known to run under a lock or leadership. A client that closes waits for it before it
-//! revokes the lease, so that the next owner does not start beside it.
+//! revokes the lease, so that the next owner does not start beside it. If the work outlasts that wait, its lock is lost
+//! as in an outage: the owner is told, and the key stays until the lease expires.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
@@ -10,7 +11,7 @@ use tokio_util::sync::CancellationToken;
 
 use crate::base::sync::locked;
 use crate::base::time::{self, Deadline};
-use crate::protocol::lease_client::Lease;
+use crate::protocol::lease_client::{Lease, LeaseEnd};
 
 /// The running work of one client. Clones share it.
 #[derive(Clone, Default)]
@@ -21,6 +22,8 @@ struct Inner {
     entries: Mutex<BTreeMap<u64, Entry>>,
     /// Until when closing waits. None while the client is open.
     deadline: watch::Sender<Option<Deadline>>,
+    /// The owners whose work still ran when closing stopped waiting.
+    outlasting: Mutex<Vec<OwnerId>>,
 }
 
 /// Identifies one ownership of a lock or leadership.
@@ -30,9 +33,10 @@ pub(crate) struct OwnerId {
     pub(crate) token: i64,
 }
 
+#[derive(Clone)]
 struct Entry {
     owner: OwnerId,
-    /// The key of the lock or election.
+    /// The owner's key in the queue of the lock or election.
     key: String,
     runner: Option<Runner>,
     /// Cancelled once closing has no reason or no time left to wait for it.
@@ -58,7 +62,7 @@ impl Runner {
 }
 
 impl RunningWork {
-    /// Adds work that runs until the result is dropped or `ended` is cancelled.
+    /// Adds work that runs until the result is dropped or `ended` is cancelled. `key` is the owner's key in the queue.
     pub(crate) fn begin(
         &self,
         owner: OwnerId,
@@ -76,7 +80,7 @@ impl RunningWork {
     pub(crate) fn limit_wait(&self, limit: Duration) {
         let deadline = Deadline::after(limit);
         self.0.deadline.send_modify(|known| *known = Some(known.unwrap_or(Deadline::NEVER).min(deadline)));
-        self.running(|entry| entry.runner == Some(Runner::current())).iter().for_each(|(_, ended)| ended.cancel());
+        self.running(|entry| entry.runner == Some(Runner::current())).iter().for_each(|entry| entry.ended.cancel());
     }
 
     /// Records that the owner's work has seen that it must stop. No effect while the client is open.
@@ -94,34 +98,47 @@ impl RunningWork {
 
     /// Waits until the present work of these owners has ended, or closing no longer waits for it.
     pub(crate) async fn ended(&self, of: impl Fn(OwnerId) -> bool) {
-        for (_, ended) in self.running(|entry| of(entry.owner)) {
-            ended.cancelled().await;
+        for entry in self.running(|entry| of(entry.owner)) {
+            entry.ended.cancelled().await;
         }
     }
 
+    /// For a client that closes: waits until the owner's work has ended (false), or has outlasted the wait (true).
+    pub(crate) async fn outlasts_close(&self, owner: OwnerId) -> bool {
+        self.ended(|each| each == owner).await;
+        locked(&self.0.outlasting).contains(&owner)
+    }
+
     /// Ends the work under a lease that is no longer held. If that is because the client closes, waits for it first.
-    pub(super) async fn wait_or_abandon(&self, lease: &Lease) {
+    /// Returns the keys that must stay until the lease expires, because their work still runs.
+    pub(super) async fn wait_or_abandon(&self, lease: &Lease) -> BTreeSet<String> {
         let expires_at = lease.deadline_after_close();
         if let Some(expires_at) = expires_at {
             tokio::select! {
                 biased;
-                () = self.ended(|owner| owner.lease == lease.id()) => return,
+                () = self.ended(|owner| owner.lease == lease.id()) => return BTreeSet::new(),
                 () = self.deadline_passed() => {}
                 () = time::sleep_until(expires_at) => {}
             }
         }
-        let mut abandoned = self.running(|entry| entry.owner.lease == lease.id());
-        abandoned.iter().for_each(|(_, ended)| ended.cancel());
-        if expires_at.is_some() {
-            abandoned.dedup_by(|(a, _), (b, _)| a == b);
-            for (key, _) in abandoned {
-                tracing::warn!(
-                    key,
-                    "closing releases a lock or leadership whose work still runs, so the next owner may start beside \
-                     it: stop the work and wait for it before you close the client"
-                );
-            }
+        let abandoned = self.running(|entry| entry.owner.lease == lease.id());
+        if lease.why_ended() == Some(LeaseEnd::ClientClosed) {
+            // Before the work counts as ended, which wakes those who ask for this.
+            locked(&self.0.outlasting).extend(abandoned.iter().map(|entry| entry.owner));
         }
+        abandoned.iter().for_each(|entry| entry.ended.cancel());
+        if expires_at.is_none() {
+            return BTreeSet::new();
+        }
+        let kept: BTreeSet<_> = abandoned.into_iter().map(|entry| entry.key).collect();
+        for key in &kept {
+            tracing::warn!(
+                key,
+                "closing cannot release a lock or leadership whose work still runs, so the next owner must wait for \
+                 its TTL: stop the work and wait for it before you close the client"
+            );
+        }
+        kept
     }
 
     /// Waits for the deadline, which another call of `close` may shorten.
@@ -135,11 +152,10 @@ impl RunningWork {
         }
     }
 
-    /// The key and the end of each selected work that has not ended.
-    fn running(&self, select: impl Fn(&Entry) -> bool) -> Vec<(String, CancellationToken)> {
+    /// Each selected work that has not ended.
+    fn running(&self, select: impl Fn(&Entry) -> bool) -> Vec<Entry> {
         let entries = locked(&self.0.entries);
-        let running = entries.values().filter(|entry| select(entry) && !entry.ended.is_cancelled());
-        running.map(|entry| (entry.key.clone(), entry.ended.clone())).collect()
+        entries.values().filter(|entry| select(entry) && !entry.ended.is_cancelled()).cloned().collect()
     }
 }
 

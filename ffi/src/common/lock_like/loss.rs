@@ -51,11 +51,11 @@ pub(crate) fn wait_lost<T: Losable>(
 ) -> Result<gocore_etcd_status> {
     let timeout = parse_timeout(op, timeout_ms)?;
     let cancel = cancel_token(op, cancel)?;
-    let (loss, client) = (state.held.loss(), state.client.clone());
+    let (ended, client) = (state.held.ended(), state.client.clone());
     // Drop our reference first, so that waiting does not keep the lock, leadership or lease held.
     drop(state);
     let waited = wait(&client.runtime(op)?, op, timeout, cancel, async move {
-        loss.await;
+        ended.await;
         Ok(OK)
     });
     match waited {

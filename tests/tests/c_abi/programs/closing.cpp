@@ -50,17 +50,19 @@ static void test_work_that_closes(const etcd::Client &client, const etcd::Client
 
 static void test_work_that_outlasts_the_wait(const etcd::Client &client, const etcd::Client &other)
 {
-    Counter started, may_end;
-    const auto work = [&](const etcd::Leadership &) {
+    Counter started, lost, closed;
+    const auto work = [&](const etcd::Leadership &leadership) {
+        const auto on_lost = leadership.on_lost([&] { lost.add(); });
         started.add();
-        may_end.wait_until(1);
+        CHECK(leadership.wait_lost(60s));
+        lost.wait_until(1);
         return etcd::Run::done;
     };
     const auto run = client.run_as_leader("slow", "me", {}, work, [](int64_t) {});
     started.wait_until(1);
-    client.close_async(400ms, [](const etcd::Error &) {});
-    CHECK(other.campaign("slow", "next").is_leader());
-    may_end.add();
+    client.close_async(60s, [&](const etcd::Error &) { closed.add(); });
+    closed.wait_until(1);
+    CHECK(lost.count() == 1 && other.leader("slow"));
 }
 
 static int tcp_sockets()

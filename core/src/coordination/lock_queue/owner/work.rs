@@ -13,7 +13,7 @@ impl Owner {
     pub(crate) fn begin_work(&self, runner: Option<Runner>) -> Option<WorkGuard> {
         let ended = self.state.key_removed.child_token();
         // Before the check, so that a client that closes after it finds the work.
-        let work = self.contenders.running_work().begin(self.id(), &self.key, runner, ended);
+        let work = self.contenders.running_work().begin(self.id(), &self.contender_key, runner, ended);
         self.is_held().then_some(work)
     }
 
