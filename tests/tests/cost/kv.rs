@@ -38,7 +38,8 @@ async fn each_call_is_one_request_and_only_what_writes_is_a_proposal() {
     costs(&server, "get", "Range", 0, async || kv.get("/k").await).await;
     costs(&server, "get of nothing", "Range", 0, async || kv.get("/nothing").await).await;
     costs(&server, "list", "Range", 0, async || kv.list(Range::prefix("/")).await).await;
-    costs(&server, "serializable list", "Range", 0, async || kv.list(Range::prefix("/").serializable()).await).await;
+    let method = if server.etcd.etcd().version.panics_at_cancelled_read_txn() { "Range" } else { "Txn" };
+    costs(&server, "serializable list", method, 0, async || kv.list(Range::prefix("/").serializable()).await).await;
     costs(&server, "put", "Put", 1, async || kv.put("/k", "v").await).await;
     costs(&server, "put with the previous value", "Put", 1, async || kv.put_with_prev("/k", "v", 0).await).await;
     let delete = async || kv.delete_with_prev("/nothing").await;

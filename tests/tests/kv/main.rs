@@ -14,5 +14,6 @@ mod own_layout;
 mod pages;
 mod previous;
 mod ranges;
+mod serializable;
 mod sorted_and_filtered;
 mod txns;
