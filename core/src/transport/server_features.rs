@@ -9,11 +9,21 @@ pub(crate) struct ServerFeatures {
     pub(crate) keeps_compacted_delete: bool,
     /// Cancelling a read-only transaction does not make the server panic.
     pub(crate) survives_cancelled_read_txn: bool,
+    /// The permissions of the user are checked in nested transactions too.
+    pub(crate) checks_nested_permissions: bool,
 }
 
 impl ServerFeatures {
-    pub(crate) const ALL: Self =
-        Self { has_reliable_progress: true, keeps_compacted_delete: true, survives_cancelled_read_txn: true };
+    pub(crate) const ALL: Self = Self {
+        has_reliable_progress: true,
+        keeps_compacted_delete: true,
+        survives_cancelled_read_txn: true,
+        checks_nested_permissions: true,
+    };
+    /// For a server that does not tell this user its version. etcd checks a permission for that only since 3.4.42, 3.5.28
+    /// and 3.6.0.
+    pub(super) const VERSION_DENIED: Self = Self { checks_nested_permissions: false, ..Self::ALL };
     /// For a server that names no version, which is therefore not one of the releases that panic.
-    pub(super) const UNKNOWN: Self = Self { has_reliable_progress: false, keeps_compacted_delete: false, ..Self::ALL };
+    pub(super) const UNKNOWN: Self =
+        Self { has_reliable_progress: false, keeps_compacted_delete: false, ..Self::VERSION_DENIED };
 }

@@ -59,7 +59,7 @@ impl SavePlan {
             ops.push(Op::put(key, leaf.text.to_vec()));
         }
         ops.extend(delete(start, prefix_end(prefix.as_bytes())));
-        Self { txn: with_operations(Txn::new(), 0, ops), saved: SavedLeaves(leaves) }
+        Self { txn: with_operations(Txn::new(), 0, ops).with_writes_below(prefix), saved: SavedLeaves(leaves) }
     }
 
     /// Replaces `known` by the document, on condition that `known` is still what is stored. Writes only the differences
@@ -108,7 +108,7 @@ impl SavePlan {
         ops.extend(other_ops);
         let compares = 1 + known.leaves.len().min(MAX_COMPARED_VALUES) + conditions.len();
         let txn = conditions.into_iter().fold(txn, Txn::when);
-        Self { txn: with_operations(txn, compares, ops), saved: SavedLeaves(leaves) }
+        Self { txn: with_operations(txn, compares, ops).with_writes_below(prefix), saved: SavedLeaves(leaves) }
     }
 }
 

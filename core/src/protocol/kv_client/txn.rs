@@ -4,6 +4,7 @@
 //! and its module describes their cost.
 
 mod lock_guard;
+mod permission_check;
 
 pub use self::lock_guard::Guard;
 use super::range::check_end;
@@ -120,6 +121,9 @@ pub enum Op {
     Delete(Range),
     /// A nested transaction. If its conditions do not hold, the outer transaction still continues. That applies to its
     /// [guards](Txn::guarded_by) too, so put guards on the outer one.
+    ///
+    /// Before 3.4.42, 3.5.28 and 3.6.9, etcd checks no permissions in it. Unless etcd has named a later version, a
+    /// client with a user or a certificate has them checked first, with one request for every 128 keys.
     Txn(Txn),
     /// As [`Op::Put`], with the result [`OpResult::PutWithPrev`]. The user needs the permission to read the key too.
     PutWithPrev {
@@ -228,6 +232,8 @@ pub struct Txn {
     compares: Vec<Compare>,
     then: Vec<Op>,
     otherwise: Vec<Op>,
+    /// See [`Txn::with_writes_below`].
+    common_prefix: Option<Box<[u8]>>,
 }
 
 impl Txn {
@@ -257,6 +263,11 @@ impl Txn {
     /// Whether this transaction contains a write.
     pub(crate) fn has_writes(&self) -> bool {
         self.then.iter().chain(&self.otherwise).any(Op::has_writes)
+    }
+
+    /// The key of each guard and condition, with the end of its range.
+    fn compared_keys(&self) -> impl Iterator<Item = (&[u8], &[u8])> {
+        self.conditions().map(|compare| (compare.key.as_slice(), compare.end.as_slice()))
     }
 
     fn conditions(&self) -> impl Iterator<Item = &Compare> {

@@ -44,8 +44,7 @@ impl Transport {
                 }
                 Version::parse(&version).map_or(ServerFeatures::UNKNOWN, Version::features)
             }
-            // etcd checks a permission for this request only since 3.4.42, 3.5.28 and 3.6.0.
-            Err(error) if error.kind() == ErrorKind::PermissionDenied => ServerFeatures::ALL,
+            Err(error) if error.kind() == ErrorKind::PermissionDenied => ServerFeatures::VERSION_DENIED,
             Err(error) => {
                 tracing::debug!(%error, "etcd has not named its version");
                 if error.is_retryable() || error.kind() == ErrorKind::Unauthenticated {
@@ -89,6 +88,8 @@ impl Version {
             keeps_compacted_delete: is_at_least(36, 18),
             // etcd #14178 corrects 3.5.5, except for a transaction that is slow enough to be logged (#14899).
             survives_cancelled_read_txn: !matches!(self, Self(3, 5, ..=6)),
+            // CVE-2026-33343.
+            checks_nested_permissions: is_at_least(42, 28) && !matches!(self, Self(3, 6, ..=8)),
         }
     }
 

@@ -33,6 +33,9 @@ fn a_feature_is_relied_on_from_the_release_that_has_its_fix() {
     for (before, fixed) in [("3.4.35", "3.4.36"), ("3.5.17", "3.5.18")] {
         assert!(!features(before).keeps_compacted_delete && features(fixed).keeps_compacted_delete, "{fixed}");
     }
+    for (before, fixed) in [("3.4.41", "3.4.42"), ("3.5.27", "3.5.28"), ("3.6.8", "3.6.9"), ("3.6.0", "3.7.0")] {
+        assert!(!features(before).checks_nested_permissions && features(fixed).checks_nested_permissions, "{fixed}");
+    }
     let survives = ["3.4.16", "3.5.0", "3.5.4", "3.5.6", "3.5.7"].map(|it| features(it).survives_cancelled_read_txn);
     assert_eq!(survives, [true, false, false, false, true]);
 }
