@@ -2,11 +2,13 @@
 
 use std::future::Future;
 use std::panic::AssertUnwindSafe;
-use std::sync::{Arc, Mutex, OnceLock};
+use std::sync::{Arc, Mutex, OnceLock, Weak};
 use std::time::Duration;
 
 use futures_util::FutureExt;
 use tokio_util::sync::CancellationToken;
+use tokio_util::task::TaskTracker;
+use tokio_util::task::task_tracker::TaskTrackerToken;
 
 use super::panic_guard::{panic_for_a_test, panic_to_error};
 use super::runtime::{Runtime, Work};
@@ -91,7 +93,19 @@ impl CancelToken {
 
 /// An operation that was started. Dropping it does not cancel it.
 #[derive(Clone, Debug)]
-pub struct Operation(CancelToken);
+pub struct Operation {
+    cancel: CancelToken,
+    /// Of an operation that writes, until its work is dropped.
+    write: Weak<RunningWrite>,
+}
+
+/// Makes later writes wait from the cancellation of a write until its work is dropped. A caller that cancels does not
+/// wait for that, but its next write must find the state that the dropped one leaves: it may not overtake that one.
+#[derive(Debug)]
+struct RunningWrite {
+    cancelled_writes: TaskTracker,
+    once_cancelled: OnceLock<TaskTrackerToken>,
+}
 
 impl Operation {
     /// Starts `work` on `runtime`. `complete` is called exactly once, on the thread that runs the runtime, so it must
@@ -127,11 +141,22 @@ impl Operation {
         let error_result = move |kind| Err(Error::new(kind, op).with_maybe_applied(writes));
         let completion = Completion { op, complete: Some(complete), result_type: std::marker::PhantomData };
         let (cancel_token, with_known_causes) = (cancel.0.clone(), runtime.known_causes());
+        let write = writes.then(|| {
+            Arc::new(RunningWrite {
+                cancelled_writes: runtime.cancelled_writes().clone(),
+                once_cancelled: OnceLock::new(),
+            })
+        });
+        let operation = Self { cancel, write: write.as_ref().map_or_else(Weak::new, Arc::downgrade) };
+        let cancelled_writes = write.as_ref().map(|write| write.cancelled_writes.clone());
         // `scope` only lets the work read the deadline; it does not enforce it.
         // Boxed before it becomes part of another future, which would copy it.
         let work = Box::pin(
             AssertUnwindSafe(deadline.scope(async move {
                 panic_for_a_test(op, "work");
+                if let Some(cancelled_writes) = cancelled_writes {
+                    cancelled_writes.wait().await;
+                }
                 work.await
             }))
             .catch_unwind(),
@@ -143,13 +168,14 @@ impl Operation {
                 () = cancel_token.cancelled() => error_result(ErrorKind::Cancelled),
                 () = deadline.wait_until_passed() => error_result(ErrorKind::DeadlineExceeded),
             };
+            drop(write);
             let result = result.map_err(with_known_causes);
             // A panic here is a bug in the C library or the Python package. It is logged, and the thread continues.
             if let Err(panic) = std::panic::catch_unwind(AssertUnwindSafe(|| completion.complete(result))) {
                 drop(panic_to_error(op, &*panic));
             }
         });
-        (Self(cancel), work)
+        (operation, work)
     }
 
     /// Starts `work` and blocks this thread until it ends. If no other thread is waiting, this thread runs the work
@@ -173,9 +199,13 @@ impl Operation {
         result.unwrap_or_else(|| Err(Error::new(ErrorKind::Internal, op).with_detail("no completion came")))
     }
 
-    /// Requests cancellation. The operation may still succeed if it finishes first.
+    /// Requests cancellation. The operation may still succeed if it finishes first. If it writes, it has ended before a
+    /// write begins that is prepared after this call.
     pub fn cancel(&self) {
-        self.0.cancel();
+        if let Some(write) = self.write.upgrade() {
+            write.once_cancelled.get_or_init(|| write.cancelled_writes.token());
+        }
+        self.cancel.cancel();
     }
 }
 
