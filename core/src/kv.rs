@@ -11,6 +11,9 @@
 //! with a write in either branch are one raft proposal each, even if the conditions of the transaction do not hold. So
 //! is a transaction with another one inside it, even if both only read.
 //!
+//! Two cases need one more request and proposal first: the next guarded write after one that got no answer, and a
+//! nested transaction of a user on an etcd that [does not check its permissions](crate::Op::Txn).
+//!
 //! # Failure
 //! Every request ends at its deadline, which [`Kv::with_timeout`] or the client's request timeout sets. A write whose
 //! error has [`maybe_applied`](crate::Error::maybe_applied) set may still be applied later, and the client does not
@@ -26,7 +29,7 @@ use crate::base::error::{Error, ErrorKind, Result, printable};
 use crate::client::Client;
 use crate::protocol::kv_client::with_denied_range;
 pub use crate::protocol::kv_client::{KeyValue, Listing, PutOptions, PutResult};
-use crate::protocol::kv_client::{KvClient, Range, Txn, TxnResult};
+use crate::protocol::kv_client::{KvClient, Range, Txn, TxnOutcome, TxnResult};
 use crate::transport::CallKind;
 
 mod kv_view;
@@ -150,20 +153,19 @@ impl Kv {
     ///
     /// # Errors
     /// [Those of any request](crate#errors). InvalidArgument for an invalid key, range or lease, or beyond the limits
-    /// of a [`Txn`]. Lost in some cases of a lost [guard](Txn::guarded_by); nothing is written then. PermissionDenied
+    /// of a [`Txn`]. Lost after the loss of a [guard](Txn::guarded_by); nothing is written then. PermissionDenied
     /// if the user lacks a permission for a key in either branch. NotFound if a lease has ended, and Compacted if the
     /// revision of a read is gone.
     ///
     /// etcd does not say which key has caused a refusal. So such an error has a [key](Error::key) only if the
     /// transaction has just one.
-    pub async fn commit(&self, mut txn: Txn) -> Result<TxnResult> {
-        let wrapping = txn.wrap_in_guards();
-        let kind = if txn.has_writes() { CallKind::Write } else { CallKind::Read };
-        let lost_guard_error = txn.lost_guard_error("kv.commit");
+    pub async fn commit(&self, txn: Txn) -> Result<TxnResult> {
+        const OP: &str = "kv.commit";
+        let first_key = txn.first_key().to_vec();
         let mut keys = Vec::new();
         txn.collect_keys(&mut keys, MAX_KEYS_IN_ERROR + 1);
-        let result = self.kv_client.clone().with_op("kv.commit").commit(txn, kind).await;
-        let mut result = result.map_err(|error| match error.kind() {
+        let outcome = self.client.contender_queue().commit(self.kv_client.clone().with_op(OP), txn).await;
+        let outcome = outcome.map_err(|error| match error.kind() {
             ErrorKind::PermissionDenied if keys.len() > 1 => denied_for_one_of(&keys),
             ErrorKind::InvalidArgument | ErrorKind::NotFound | ErrorKind::Compacted | ErrorKind::ResourceExhausted
                 if keys.len() > 1 =>
@@ -172,11 +174,12 @@ impl Kv {
             }
             _ => keys.iter().fold(error, |error, (key, end)| with_denied_range(error, key, end)),
         })?;
-        if let Some(lost) = lost_guard_error.filter(|_| !result.succeeded) {
-            return Err(lost);
+        match outcome {
+            TxnOutcome::Executed(result) => Ok(result),
+            TxnOutcome::GuardLost => Err(Error::new(ErrorKind::Lost, OP)
+                .with_key(first_key)
+                .with_detail("the lock or leadership of the guard is no longer held; nothing was written")),
         }
-        wrapping.restore_shape(&mut result);
-        Ok(result)
     }
 }
 

@@ -62,9 +62,8 @@ public:
     /// conditions, called guards; all must hold.
     ///
     /// The operations of then() run only while the lock is held, unless a restore of etcd has brought back a former
-    /// owner. After a loss, the commit fails with LOST, or `succeeded` is false. So a compare-and-swap loop must also
-    /// check the lock. If guards are the only conditions, a loss runs otherwise(), writes included. See "Transactions"
-    /// in docs/keys.md.
+    /// owner. After a loss, the commit fails with LOST. But if guards are the only conditions and otherwise() has
+    /// operations, a loss runs these, writes included. See "Transactions" in docs/keys.md.
     Txn &guarded_by(const Lock &lock)
     {
         guard_ = lock.get();

@@ -178,6 +178,18 @@ def test_a_former_owner_cannot_write_through_the_else_branch(client):
     assert client.kv.get(key).value == b"b"
 
 
+@each_api
+def test_a_lost_guard_is_not_reported_as_a_failed_condition(client):
+    def book(payment):
+        return client.kv.txn([Compare.absent(client.key(payment))], [Op.put(client.key(payment), "")], guard=lock)
+
+    with client.lock("payments") as lock:
+        assert [(each.succeeded, each.results) for each in map(book, "aa")] == [(True, [None]), (False, [])]
+    with pytest.raises(LostError):
+        book("b")
+    assert client.kv.get(client.key("b")) is None
+
+
 def test_a_transaction_evaluates_every_comparison(client):
     key = client.key("c")
     client.kv.put(key, b"v")

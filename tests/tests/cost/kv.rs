@@ -67,6 +67,10 @@ async fn each_call_is_one_request_and_only_what_writes_is_a_proposal() {
     let lock = client.lock("guard", Duration::from_secs(60)).await.expect("lock");
     let guarded = Txn::new().guarded_by(&lock).when(Compare::absent("/k")).otherwise(Op::put("/k", "v"));
     costs(&server, "txn whose guard protects both branches", "Txn", 1, txn(guarded)).await;
+    let guarded = Txn::new().guarded_by(&lock).when(Compare::absent("/k")).otherwise(read());
+    costs(&server, "guarded txn that reads", "Txn", 0, txn(guarded.clone())).await;
+    costs(&server, "guarded compare-and-swap", "Txn", 1, txn(guarded.then(Op::put("/k", "v")))).await;
+    costs(&server, "put of a lock", "Txn", 1, async || lock.put("/k", "v").await).await;
 }
 
 #[tokio::test]

@@ -2,11 +2,11 @@
 
 use std::time::Duration;
 
-use gocore_etcd_core::{Client, Compare, ErrorKind, Guard, Kv, Op, OpResult, Txn, TxnResult};
+use gocore_etcd_core::{Client, Compare, ErrorKind, Guard, Kv, Op, OpResult, Range, Txn, TxnResult};
 use gocore_etcd_tests::fixtures::{client, client_of_user};
 use gocore_etcd_tests::{Auth, GrpcProxy, Server, ServerOptions};
 
-use crate::fixtures::{expect_error, server_and_client};
+use crate::fixtures::{client_of, expect_error, server_and_client};
 
 const TTL: Duration = Duration::from_secs(30);
 
@@ -84,16 +84,43 @@ async fn every_kind_of_write_in_the_else_branch_is_protected() {
 }
 
 #[tokio::test]
-async fn an_else_branch_runs_after_a_loss_if_it_only_reads_or_guards_are_the_only_conditions() {
+async fn an_else_branch_runs_after_a_loss_if_guards_are_the_only_conditions() {
     let (_server, client) = server_and_client().await;
     let kv = client.kv();
     let guarded = Txn::new().guarded_by(lost_guard(&client).await).then(Op::put("/k", "v"));
     let marked = kv.commit(guarded.clone().otherwise(Op::put("/lost", "yes"))).await.expect("commit");
     assert_eq!((marked.succeeded, marked.results), (false, vec![OpResult::Put]));
 
-    let read = kv.commit(guarded.when(Compare::absent("/k")).otherwise(Op::get("/lost"))).await.expect("commit");
+    let read = kv.commit(guarded.otherwise(Op::get("/lost"))).await.expect("commit");
     assert!(matches!(&read.results[..], [OpResult::Get(kvs)] if kvs[0].value == b"yes"), "{read:?}");
     assert!(!read.succeeded && value_of(&kv, "/k").await.is_none());
+}
+
+#[tokio::test]
+async fn a_lost_guard_is_told_apart_from_another_failed_condition() {
+    let (server, client) = server_and_client().await;
+    let held = client.lock("held", TTL).await.expect("lock");
+    let lost = lost_guard(&client).await;
+    // The key of the lost guard exists again, with another token.
+    let _successor = client.lock("lost", TTL).await.expect("lock");
+    client.kv().put("/booked", "yes").await.expect("put");
+    let booked = OpResult::Get(client.kv().list(Range::key("/booked")).await.expect("list").kvs);
+    for kv in [client.kv(), client_of(&server).await.kv()] {
+        for then in [Op::put("/new", "v"), Op::get("/new")] {
+            for reads in 0..3 {
+                let txn_for = |marker: &str| {
+                    let txn = Txn::new().guarded_by(&held).when(Compare::absent(marker)).then(then.clone());
+                    (0..reads).fold(txn, |txn, _| txn.otherwise(Op::get("/booked")))
+                };
+                let result = kv.commit(txn_for("/booked")).await.expect("only the condition fails");
+                assert_eq!((result.succeeded, result.results), (false, vec![booked.clone(); reads]));
+                for marker in ["/booked", "/new"] {
+                    expect_error(ErrorKind::Lost, kv.commit(txn_for(marker).guarded_by(lost.clone())).await);
+                }
+            }
+        }
+    }
+    assert_eq!(value_of(&client.kv(), "/new").await, None);
 }
 
 #[tokio::test]
@@ -119,11 +146,11 @@ async fn the_guard_of_a_nested_transaction_protects_both_branches_of_only_that_o
 }
 
 #[tokio::test]
-async fn a_guard_that_protects_both_branches_leaves_room_for_127_operations() {
+async fn a_guard_that_protects_both_branches_leaves_room_for_126_operations() {
     let (_server, client) = server_and_client().await;
     let lock = client.lock("held", TTL).await.expect("lock");
     let txn_of =
         |count| (1..count).fold(create_or_overwrite(&lock, "/0", ""), |txn, n| txn.then(Op::put(format!("/{n}"), "")));
-    expect_error(ErrorKind::InvalidArgument, client.kv().commit(txn_of(128)).await);
-    assert_eq!(client.kv().commit(txn_of(127)).await.expect("commit").results.len(), 127);
+    expect_error(ErrorKind::InvalidArgument, client.kv().commit(txn_of(127)).await);
+    assert_eq!(client.kv().commit(txn_of(126)).await.expect("commit").results.len(), 126);
 }

@@ -4,13 +4,15 @@
 //! The transaction with which a contender enters a queue requires the revision that we know. When its response was
 //! lost, the key is put, which is called raising the fence. After that, the transaction cannot succeed any more, so
 //! reading the contender's key shows for certain whether it was applied. (Otherwise a request that is stuck in a frozen
-//! member could be applied much later.)
+//! member could be applied much later.) The same fence keeps the guarded writes of an owner in order
+//! (`lock_queue/guarded_writes.rs`).
 //!
 //! Each contender has a fence of its own, so a call that gives up fails no transaction of another call. Later
 //! contenders use the fences again: a session has at most as many of these keys as it had contenders at one time, and
 //! none if no response was lost. They are under the session's lease, and have the value of its record.
 
 use std::sync::Arc;
+use std::sync::atomic::{AtomicI64, Ordering};
 
 use super::{Session, State};
 use crate::base::error::{Error, ErrorKind, Result};
@@ -29,13 +31,17 @@ pub(super) struct Fences {
     unused: Vec<(u64, i64)>,
 }
 
-/// One contender's fence. Drop it only when no transaction that it guards can be applied any more.
+/// One contender's fence. Clones share it. Drop the last one only when no transaction that it guards can be applied any
+/// more.
+#[derive(Clone, Debug)]
+pub(crate) struct Fence(Arc<Reservation>);
+
 #[derive(Debug)]
-pub(crate) struct Fence {
+struct Reservation {
     session: Arc<State>,
     number: u64,
     /// The last known mod revision of its key.
-    revision: i64,
+    revision: AtomicI64,
 }
 
 impl Session {
@@ -46,36 +52,42 @@ impl Session {
             fences.count += 1;
             (fences.count, 0)
         });
-        Fence { session: self.0.clone(), number, revision }
+        Fence(Arc::new(Reservation { session: self.0.clone(), number, revision: revision.into() }))
     }
 }
 
 impl Fence {
     pub(crate) fn key(&self) -> String {
-        fence_key(&self.session.record_key, self.number)
+        fence_key(&self.0.session.record_key, self.0.number)
     }
 
     pub(crate) fn revision(&self) -> i64 {
-        self.revision
+        self.0.revision.load(Ordering::Acquire)
     }
 
     /// The condition that holds until the fence is raised.
     pub(crate) fn not_raised(&self) -> Compare {
-        Compare::mod_revision(self.key(), Cmp::Equal, self.revision)
+        Compare::mod_revision(self.key(), Cmp::Equal, self.revision())
     }
 
-    /// Takes over the revision of the fence's key, as a transaction has `found` it.
+    /// Records a revision of the fence's key, unless a later one is known.
+    pub(crate) fn record_raised(&self, revision: i64) {
+        self.0.revision.fetch_max(revision, Ordering::AcqRel);
+    }
+
+    /// Takes over the revision of the fence's key, as a transaction has `found` it. `known` is the revision that was
+    /// known before that transaction was sent.
     ///
     /// # Errors
     /// `Lost` if the revision has decreased, because the key was deleted or the cluster was restored from a backup.
     /// Old transactions could then succeed, so the session ends.
-    pub(crate) fn update(&mut self, op: &'static str, found: Option<KeyValue>) -> Result<()> {
+    pub(crate) fn update(&self, op: &'static str, known: i64, found: Option<KeyValue>) -> Result<()> {
         let revision = found.map_or(0, |found| found.mod_revision);
-        if revision < self.revision {
-            self.session.lease.mark_lost(LeaseEnd::SessionRecordGone);
+        if revision < known {
+            self.0.session.lease.mark_lost(LeaseEnd::SessionRecordGone);
             return Err(Error::new(ErrorKind::Lost, op).with_key(self.key()));
         }
-        self.revision = revision;
+        self.record_raised(revision);
         Ok(())
     }
 
@@ -83,21 +95,22 @@ impl Fence {
     ///
     /// # Errors
     /// The errors of a transaction and of [`Fence::update`]. `NotFound` means that the lease is gone.
-    pub(crate) async fn raise(&mut self, kv_client: &KvClient) -> Result<()> {
-        let put = Op::put_under(self.key(), self.session.value.as_slice(), self.session.lease.id());
+    pub(crate) async fn raise(&self, kv_client: &KvClient) -> Result<()> {
+        let known = self.revision();
+        let put = Op::put_under(self.key(), self.0.session.value.as_slice(), self.0.session.lease.id());
         // With this condition, a late copy does not fail the transaction of the next contender that has this fence.
         let txn = Txn::new().when(self.not_raised()).then(put).otherwise(Op::get(self.key()));
         let result = kv_client.commit(txn, CallKind::Repeatable).await?;
         if result.succeeded {
-            self.revision = result.revision;
+            self.record_raised(result.revision);
             return Ok(());
         }
-        self.update(kv_client.op(), result.results.into_iter().flat_map(OpResult::into_kvs).next())
+        self.update(kv_client.op(), known, result.results.into_iter().flat_map(OpResult::into_kvs).next())
     }
 }
 
-impl Drop for Fence {
+impl Drop for Reservation {
     fn drop(&mut self) {
-        locked(&self.session.fences).unused.push((self.number, self.revision));
+        locked(&self.session.fences).unused.push((self.number, *self.revision.get_mut()));
     }
 }

@@ -5,8 +5,10 @@
 
 mod lock_guard;
 mod permission_check;
+mod rewriting;
 
 pub use self::lock_guard::Guard;
+pub(crate) use self::rewriting::{FenceCondition, FenceRaised, TxnOutcome};
 use super::range::check_end;
 use super::{KeyValue, Range, check_key, check_lease};
 use crate::base::error::Result;
@@ -227,7 +229,7 @@ impl Op {
 #[must_use = "a transaction does nothing until Kv::commit carries it out"]
 pub struct Txn {
     /// The conditions that a lock or leadership is still held: see [`Guard`].
-    guards: Vec<Compare>,
+    guards: Vec<Guard>,
     /// All other conditions.
     compares: Vec<Compare>,
     then: Vec<Op>,
@@ -267,17 +269,14 @@ impl Txn {
 
     /// The key of each guard and condition, with the end of its range.
     fn compared_keys(&self) -> impl Iterator<Item = (&[u8], &[u8])> {
-        self.conditions().map(|compare| (compare.key.as_slice(), compare.end.as_slice()))
-    }
-
-    fn conditions(&self) -> impl Iterator<Item = &Compare> {
-        self.guards.iter().chain(&self.compares)
+        let guards = self.guards.iter().map(|guard| (guard.key(), &[][..]));
+        guards.chain(self.compares.iter().map(|compare| (compare.key.as_slice(), compare.end.as_slice())))
     }
 
     pub(crate) fn check(&self, op: &'static str) -> Result<()> {
-        for compare in self.conditions() {
-            check_key(op, &compare.key)?;
-            check_end(op, &compare.key, &compare.end)?;
+        for (key, end) in self.compared_keys() {
+            check_key(op, key)?;
+            check_end(op, key, end)?;
         }
         self.then.iter().chain(&self.otherwise).try_for_each(|each| each.check(op))
     }
@@ -288,7 +287,7 @@ impl Txn {
             Some(Op::Put { key, .. } | Op::PutWithPrev { key, .. }) => key,
             Some(Op::Get(range) | Op::Delete(range) | Op::DeleteWithPrev(range)) => &range.key,
             Some(Op::Txn(txn)) => txn.first_key(),
-            None => self.conditions().next().map_or(&[], |compare| &compare.key),
+            None => self.compared_keys().next().map_or(&[], |(key, _)| key),
         }
     }
 
@@ -307,12 +306,13 @@ impl Txn {
                 Op::Txn(txn) => txn.collect_keys(keys, max),
             }
         }
-        self.conditions().for_each(|compare| add(keys, &compare.key, &compare.end));
+        self.compared_keys().for_each(|(key, end)| add(keys, key, end));
     }
 
     pub(crate) fn into_request(self) -> TxnRequest {
+        let guards = self.guards.into_iter().map(|guard| guard.0);
         TxnRequest {
-            compare: self.guards.into_iter().chain(self.compares).map(Compare::into_request).collect(),
+            compare: guards.chain(self.compares).map(Compare::into_request).collect(),
             success: self.then.into_iter().map(Op::into_request).collect(),
             failure: self.otherwise.into_iter().map(Op::into_request).collect(),
         }
@@ -328,6 +328,17 @@ pub struct TxnResult {
     pub revision: i64,
     /// One result for each operation that was run, in order.
     pub results: Vec<OpResult>,
+}
+
+impl TxnResult {
+    /// For a transaction that only wraps another one: takes over the result of that, if it has run. The revision stays,
+    /// because only the outermost response has one.
+    fn unwrap_nested(&mut self) {
+        if let Some(OpResult::Txn(nested)) = self.results.pop() {
+            self.succeeded = nested.succeeded;
+            self.results = nested.results;
+        }
+    }
 }
 
 /// What one operation of a transaction did.

@@ -237,8 +237,10 @@ static void test_guard(etcd::Client &client)
     txn.otherwise(etcd::Op::get("/txn/guarded"));
     const auto answer = kv.commit(txn);
     CHECK(!answer.succeeded && answer.results[0].entries[0].value == "mine");
-    // With another condition, the guard protects an else branch that writes.
-    txn.when(etcd::Compare::absent("/txn/guarded")).otherwise(etcd::Op::put("/txn/guarded", "late"));
+    // With another condition, it is an error again, and the guard protects an else branch that writes.
+    txn.when(etcd::Compare::absent("/txn/guarded"));
+    CHECK(thrown_by([&] { kv.commit(txn); }) == GOCORE_ETCD_STATUS_LOST);
+    txn.otherwise(etcd::Op::put("/txn/guarded", "late"));
     CHECK(thrown_by([&] { kv.commit(txn); }) == GOCORE_ETCD_STATUS_LOST && kv.get("/txn/guarded")->value == "mine");
 }
 

@@ -3,7 +3,7 @@
 use super::Owner;
 use crate::base::error::{Error, ErrorKind, Result};
 use crate::base::time::Deadline;
-use crate::protocol::kv_client::{Cmp, Compare, Op, OpResult, PutOptions, Txn};
+use crate::protocol::kv_client::{Cmp, Compare, Op, OpResult, PutOptions, Txn, TxnOutcome};
 use crate::protocol::lease_client::LeaseEnd;
 use crate::transport::CallKind;
 
@@ -19,13 +19,12 @@ impl Owner {
         self.check_held(op).inspect_err(interrupted)?;
         let txn = Txn::new().guarded_by(self.guard()).then(Op::put_under(key.clone(), value, options.lease));
         let kv_client = self.contenders.kv_client.clone().with_op(op).with_request_timeout(options.timeout);
-        let committed = self.while_held(op, kv_client.commit(txn, CallKind::Write)).await.inspect_err(interrupted);
-        let result = committed.map_err(|error| error.with_key_if_missing(&key))?;
-        if !result.succeeded {
+        let committed = self.while_held(op, self.contenders.commit(kv_client, txn)).await.inspect_err(interrupted);
+        let TxnOutcome::Executed(result) = committed.map_err(|error| error.with_key_if_missing(&key))? else {
             self.mark_key_gone();
             let error = Error::new(ErrorKind::Lost, op).with_key(key);
             return Err(error.with_detail(format!("{} is no longer ours; nothing was written", self.key())));
-        }
+        };
         Ok(result.revision)
     }
 

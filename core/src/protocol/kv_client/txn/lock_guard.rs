@@ -1,31 +1,56 @@
 //! Guards: the condition that a lock or leadership is still held, and which branches of a transaction it protects.
 
+use std::collections::BTreeSet;
 use std::mem::take;
 
 use super::{Cmp, Compare, Op, OpResult, Txn, TxnResult};
-use crate::base::error::{Error, ErrorKind};
+use crate::transport::wire::CompareValue;
 
 /// The fencing condition of a lock or leadership. It holds in etcd for as long as the owner holds the lock or
 /// leadership.
 #[derive(Clone, Debug)]
 pub struct Guard(pub(crate) Compare);
 
+impl Guard {
+    /// The owner's key in the queue.
+    pub(super) fn key(&self) -> &[u8] {
+        &self.0.key
+    }
+
+    /// The create revision of that key.
+    pub(super) fn token(&self) -> i64 {
+        if let CompareValue::CreateRevision(token) = self.0.with { token } else { 0 }
+    }
+}
+
 impl Txn {
     /// Adds the condition that the owner of `guard` still holds its lock or leadership. The [`then`](Txn::then)
     /// operations run only while it does, unless a restore of etcd has brought back a former owner.
     ///
-    /// After a loss, the call fails with [`Lost`](crate::ErrorKind::Lost), or `succeeded` is false. So a
-    /// compare-and-swap loop must also check the lock. If guards are the only conditions, a loss runs the
-    /// [`otherwise`](Txn::otherwise) operations, writes included. The guards of a [nested](Op::Txn) transaction protect
-    /// only that one. See "Transactions" in `docs/keys.md`.
+    /// After a loss, the call fails with [`Lost`](crate::ErrorKind::Lost). But if guards are the only conditions and
+    /// there are [`otherwise`](Txn::otherwise) operations, a loss runs these, writes included. The guards of a
+    /// [nested](Op::Txn) transaction protect only that one.
+    ///
+    /// While the owner holds it, a guarded write of its client whose call has ended never takes effect after a later
+    /// one. See "Transactions" in `docs/keys.md`.
     pub fn guarded_by(mut self, guard: impl Into<Guard>) -> Self {
-        self.guards.push(guard.into().0);
+        self.guards.push(guard.into());
         self
+    }
+
+    /// Adds the key and the token of each guard to `guards`, also for nested transactions.
+    pub(crate) fn collect_guards(&self, guards: &mut BTreeSet<(Vec<u8>, i64)>) {
+        guards.extend(self.guards.iter().map(|guard| (guard.key().to_vec(), guard.token())));
+        for op in self.then.iter().chain(&self.otherwise) {
+            if let Op::Txn(nested) = op {
+                nested.collect_guards(guards);
+            }
+        }
     }
 
     /// Makes guards protect both branches where a loss would otherwise select writes that are meant for another
     /// condition: such a transaction becomes `if guards then [if conditions then … else …]`.
-    pub(crate) fn wrap_in_guards(&mut self) -> Wrapping {
+    pub(super) fn wrap_in_guards(&mut self) -> Wrapping {
         let wrap_nested = |ops: &mut [Op]| {
             let nested = ops.iter_mut().filter_map(|op| if let Op::Txn(txn) = op { Some(txn) } else { None });
             nested.map(Txn::wrap_in_guards).collect()
@@ -43,20 +68,10 @@ impl Txn {
         }
         wrapping
     }
-
-    /// The error for the case that a condition does not hold, if that can only mean that a guard's owner has lost its
-    /// lock or leadership.
-    pub(crate) fn lost_guard_error(&self, op: &'static str) -> Option<Error> {
-        let has_only_guards = !self.guards.is_empty() && self.compares.is_empty() && self.otherwise.is_empty();
-        has_only_guards.then(|| {
-            let error = Error::new(ErrorKind::Lost, op).with_key(self.first_key());
-            error.with_detail("the lock or leadership of the guard is no longer held; nothing was written")
-        })
-    }
 }
 
 /// What [`Txn::wrap_in_guards`] did to a transaction, and to each nested one of its two branches.
-pub(crate) struct Wrapping {
+pub(super) struct Wrapping {
     is_wrapped: bool,
     then: Vec<Wrapping>,
     otherwise: Vec<Wrapping>,
@@ -64,13 +79,9 @@ pub(crate) struct Wrapping {
 
 impl Wrapping {
     /// Gives the result the shape of the transaction that the program built.
-    pub(crate) fn restore_shape(&self, result: &mut TxnResult) {
-        // The revision stays: only the outermost response has one.
-        if self.is_wrapped
-            && let Some(OpResult::Txn(inner)) = result.results.pop()
-        {
-            result.succeeded = inner.succeeded;
-            result.results = inner.results;
+    pub(super) fn restore_shape(&self, result: &mut TxnResult) {
+        if self.is_wrapped {
+            result.unwrap_nested();
         }
         let branch = if result.succeeded { &self.then } else { &self.otherwise };
         let nested =
