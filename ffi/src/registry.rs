@@ -3,8 +3,8 @@
 //! Keeps an instance of a service in etcd while its process lives. If the instance disappears, it is written again with
 //! the newest descriptor as soon as etcd answers. See "Registering" in docs/services.md.
 //!
-//! A registration takes over an id that is in use, and the other one stops for good. See "Two processes with one id" in
-//! docs/services.md.
+//! A registration takes over an id that is in use, and the other one waits in the state CONFLICT until the id is free
+//! again. See "Two processes with one id" in docs/services.md.
 //!
 //! Programs that use the Go package go-core/etcd register under the same keys, so both discover each other.
 
@@ -63,8 +63,8 @@ pub struct gocore_etcd_register_options {
     pub background: i32,
     /// Must be zero.
     pub reserved_2: i32,
-    /// The instance is listed only while this check passes. It claims its id only when the check first passes, so it
-    /// can take the id from a newer process, unless it is `exclusive`. NULL: no check.
+    /// The instance is listed only while this check passes. It claims its id when the check first passes. If a
+    /// newer process has the id by then, that keeps it. NULL: no check.
     ///
     /// Unless `background` is set, registering waits for the first check, for at most half of its timeout. If no check
     /// has passed by then, the state is PAUSED. So a program that dispatches callbacks itself registers in the

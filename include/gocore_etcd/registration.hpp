@@ -16,7 +16,7 @@ enum class RegistrationState : int32_t {
     suspect = GOCORE_ETCD_REGISTRATION_SUSPECT,
     /// The instance is not in etcd, or may not be. It is registered again as soon as etcd answers.
     recovering = GOCORE_ETCD_REGISTRATION_RECOVERING,
-    /// Another process has the id, and this registration has stopped for good.
+    /// Another registration has the id. See GOCORE_ETCD_REGISTRATION_CONFLICT for when this one is registered again.
     conflict = GOCORE_ETCD_REGISTRATION_CONFLICT,
     /// It was deregistered, or its client was closed. No other state follows.
     deregistered = GOCORE_ETCD_REGISTRATION_DEREGISTERED,

@@ -56,7 +56,8 @@ class RegistrationState(enum.StrEnum):
     RECOVERING = "recovering"
     """The instance is not in etcd, or may not be. It is registered again as soon as etcd answers."""
     CONFLICT = "conflict"
-    """Another process has the id, and this registration has stopped for good."""
+    """Another registration has the id. This one is registered again once the id is free, unless it was refused as
+    exclusive or its own client has replaced it."""
     DEREGISTERED = "deregistered"
     """The instance was deregistered, or its client was closed. No other state follows."""
     PAUSED = "paused"

@@ -16,9 +16,8 @@ if TYPE_CHECKING:
 class Publication(PublicationBase, Releasable):
     """A published key, until it is unpublished or its client is closed. Any thread may use it.
 
-    It has the states of a :class:`Registration`. CONFLICT is final: publish the key again. As a context manager it is
-    unpublished at the end. The ``timeout`` of its methods is in seconds: at most the client's ``request_timeout``,
-    which is the default.
+    It has the states of a :class:`Registration`. As a context manager it is unpublished at the end. The ``timeout`` of
+    its methods is in seconds: at most the client's ``request_timeout``, which is the default.
 
     If a signal handler raises just as the block begins or ends, the key can stay; :meth:`unpublish` then removes it.
     """
@@ -28,7 +27,7 @@ class Publication(PublicationBase, Releasable):
 
         Raises:
             DeadlineExceededError: etcd is unavailable. The change is kept, and written as soon as etcd answers.
-            ConflictError: another process has taken over the key.
+            ConflictError: another process has the key. The change applies once the key is free.
             ClosedError: the key was unpublished.
 
         """

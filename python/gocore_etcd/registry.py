@@ -27,7 +27,7 @@ class Registration(calls.RegistrationBase, Releasable):
     "Registering" in ``docs/services.md``.
 
     As a context manager it deregisters at the end. Entering a registration that was deregistered, or whose id another
-    process has taken over, raises ClosedError or ConflictError without running the body.
+    process has, raises ClosedError or ConflictError without running the body. It is deregistered then too.
     """
 
     def update(
@@ -47,7 +47,7 @@ class Registration(calls.RegistrationBase, Releasable):
 
         Raises:
             DeadlineExceededError: etcd is unavailable. The change is kept, and written as soon as etcd answers.
-            ConflictError: another process has registered the same id.
+            ConflictError: another process has the id. The change applies once the id is free.
             ClosedError: the instance was deregistered.
 
         """
@@ -136,9 +136,8 @@ class WithRegistry(ClientBase):
         The client keeps the registration alive, even if you do not keep the result. If the call fails, or Ctrl-C
         interrupts it, whatever was written is removed from etcd.
 
-        If the id is in use, this registration takes it over, and the other one stops for good. With ``background``
-        or a ``check``, that can happen later, so it can take the id from a newer process. See "Two processes with one
-        id" in ``docs/services.md``.
+        If the id is in use, this registration takes it over, and the other one waits in the state CONFLICT until the
+        id is free again. See "Two processes with one id" in ``docs/services.md``.
 
         A check has also failed if it returns ``(False, …)``, a result whose ``returncode`` is a number other than 0, as
         that of ``subprocess.run``, or a response whose ``status_code`` or ``status`` is 400 or higher. Other results

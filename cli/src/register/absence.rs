@@ -23,14 +23,22 @@ enum Reported {
     Refusal,
 }
 
-/// What only an operator can correct is reported at once, and anything else after `ttl`. `follows_takeover`:
-/// whether the instance was reported to have lost its id, so that its return is reported too.
-pub(super) async fn report(registration: &Registration, ttl: Duration, follows_takeover: bool) -> Infallible {
+/// What only an operator can correct is reported at once, and anything else after `ttl`.
+pub(super) async fn report(registration: &Registration, ttl: Duration) -> Infallible {
     let (id, ttl) = (registration.info().id, if ttl.is_zero() { DEFAULT_REGISTRATION_TTL } else { ttl });
-    let mut reported = if follows_takeover { Reported::Takeover } else { Reported::Nothing };
+    let mut reported = Reported::Nothing;
     let mut last_fine = Instant::now();
+    let mut changes = registration.changes();
     loop {
-        tokio::time::sleep(INTERVAL).await;
+        tokio::select! {
+            () = tokio::time::sleep(INTERVAL) => {}
+            Some(state) = changes.next() => if state == RegistrationState::Conflict {
+                print_message(&format!(
+                    "{id} was registered by another program, which now has this id; waiting until it is free"
+                ));
+                reported = Reported::Takeover;
+            },
+        }
         match (why_missing(registration), registration.state()) {
             (Some(Obstacle { why, is_permanent }), _) => {
                 let cause = if is_permanent { Reported::Refusal } else { Reported::Outage };

@@ -58,8 +58,9 @@ async fn an_instance_that_fails_its_check_is_not_listed_and_leaves_the_id_to_who
     let mut job = start_registered(&shell, &flags).await;
     let other = take_over(&shell, &mut job).await;
     std::fs::write(&down, "").unwrap();
-    other.deregister().await.unwrap();
     job.stderr_line_with("the health check of an instance fails").await;
+    other.deregister().await.unwrap();
+    tokio::time::sleep(QUIET_TIME).await;
     assert_eq!(addresses(&shell).await, [""; 0]);
 
     let third = shell.client.register(Descriptor::new("api", "one", "10.0.0.3:80"), Duration::from_secs(60));

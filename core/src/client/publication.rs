@@ -68,7 +68,7 @@ impl Publication {
     ///
     /// # Errors
     /// [Those of any request](crate#errors). After DeadlineExceeded, the change is kept and written as soon as etcd
-    /// answers. Conflict when another process has taken over the key. Closed after
+    /// answers. Conflict when another process has the key: the change applies once the key is free. Closed after
     /// [`unpublish`](Publication::unpublish).
     ///
     /// # Cancel safety

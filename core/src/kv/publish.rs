@@ -52,15 +52,14 @@ impl Kv {
     ///   15 s; anything else is rounded up to whole seconds, and the TTL that the server grants applies.
     ///
     /// If the key disappears, or is overwritten without a lease, it is written again with the newest value as soon as
-    /// etcd answers. If another process overwrites it under a lease, the state becomes `Conflict`. That is final, also
-    /// after the other process has removed the key: publish it again. See "Leases, published keys and views" in
-    /// `docs/keys.md`.
+    /// etcd answers. If another process overwrites it under a lease, the state is `Conflict` until that process has
+    /// left the key. Then it is written again too. See "Leases, published keys and views" in `docs/keys.md`.
     ///
     /// 2 requests, 2 Raft proposals; one more of each to replace a key that has a lease. [`Kv::with_timeout`] limits
     /// the whole call.
     ///
     /// Of two publications of the same key by one client, the later keeps it, whichever write reaches etcd first, and
-    /// the earlier has the state `Conflict`. The client's status lists publications among its instances.
+    /// the earlier stays in the state `Conflict`. The client's status lists publications among its instances.
     ///
     /// # Errors
     /// [Those of any request](crate#errors). The user must be allowed to read and write the key. After an error,

@@ -165,7 +165,7 @@ pub extern "C" fn gocore_etcd_publication_on_state(
 ///
 /// Ownership: borrows `publication`; the caller frees `*err`. Threads: any; blocks for one request. Errors:
 /// those of any request; after DEADLINE_EXCEEDED, the change is kept and written as soon as etcd answers; CONFLICT if
-/// another process has taken over the key; CLOSED if it was unpublished.
+/// another process has the key: the change applies once the key is free; CLOSED if it was unpublished.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_publication_update(
     publication: *mut gocore_etcd_publication,

@@ -2,8 +2,8 @@
 //!
 //! A key in a layout of your own that stays in etcd as long as its program lives. If it disappears, or is overwritten
 //! without a lease, it is written again with the newest value as soon as etcd answers. If another process overwrites
-//! it under a lease, the state becomes CONFLICT. That is final, also after the other process has removed the key:
-//! publish it again. See "Leases, published keys and views" in docs/keys.md.
+//! it under a lease, the state is CONFLICT until that process has left the key. Then it is written again too.
+//! See "Leases, published keys and views" in docs/keys.md.
 
 use std::ffi::c_void;
 use std::time::Duration;

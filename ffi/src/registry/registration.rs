@@ -29,7 +29,8 @@ pub const GOCORE_ETCD_REGISTRATION_REGISTERED: i32 = 1;
 pub const GOCORE_ETCD_REGISTRATION_SUSPECT: i32 = 2;
 /// The instance is not in etcd, or may not be. It is registered again as soon as etcd answers.
 pub const GOCORE_ETCD_REGISTRATION_RECOVERING: i32 = 3;
-/// Another process has the id, and this registration has stopped for good.
+/// Another registration has the id. This one is registered again once the id is free, unless it was refused as
+/// exclusive or its own client has replaced it.
 pub const GOCORE_ETCD_REGISTRATION_CONFLICT: i32 = 4;
 /// It was deregistered, or its client was closed. No other state follows.
 pub const GOCORE_ETCD_REGISTRATION_DEREGISTERED: i32 = 5;
@@ -162,7 +163,8 @@ pub extern "C" fn gocore_etcd_registration_state(registration: *const gocore_etc
 ///
 /// Ownership: borrows `registration`; `update` is only read during the call; the caller frees `*err`. Threads: any;
 /// blocks for one request. Errors: those of any request; after DEADLINE_EXCEEDED, the change is kept and written as
-/// soon as etcd answers; CONFLICT if another process has taken over the id; CLOSED if it was deregistered.
+/// soon as etcd answers; CONFLICT if another process has the id: the change applies once the id is free; CLOSED if it
+/// was deregistered.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_registration_update(
     registration: *mut gocore_etcd_registration,

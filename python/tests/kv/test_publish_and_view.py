@@ -1,7 +1,6 @@
 """Keys in a layout of the user's own: publishing, viewing, creating and awaiting them."""
 
 import queue
-import time
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
@@ -84,15 +83,15 @@ def test_a_paused_publication_leaves_the_key_to_another_process_that_has_written
     assert (theirs.value, other_client.kv.get(key)) == (b"theirs", theirs)
 
 
-def test_after_a_conflict_a_published_key_stays_away_although_the_other_has_left(client, other_client, until):
+def test_after_a_conflict_a_published_key_comes_back_when_the_other_has_left(client, other_client, until):
     key = client.key("status")
-    older = client.kv.publish(key, "older")
-    with other_client.kv.publish(key, "newer"):
+    older = client.kv.publish(key, "older", ttl=60)
+    with other_client.kv.publish(key, "newer", ttl=60):
         until(lambda: older.state is RegistrationState.CONFLICT)
-    with pytest.raises(ConflictError):
-        older.update("again")
-    time.sleep(0.5)  # nothing happens
-    assert (older.state, client.kv.get(key)) == (RegistrationState.CONFLICT, None)
+        with pytest.raises(ConflictError):
+            older.update("again")
+    until(lambda: older.state is RegistrationState.REGISTERED)
+    assert client.kv.get(key).value == b"again"
 
 
 @each_api

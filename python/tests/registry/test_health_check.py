@@ -54,18 +54,17 @@ def test_a_registration_is_paused_while_its_health_check_fails_or_does_not_retur
 
 
 @pytest.mark.parametrize("exclusive", [False, True])
-def test_an_older_instance_takes_the_id_at_its_first_passing_check_unless_it_is_exclusive(
-    client, other_client, until, exclusive
-):
+def test_an_older_instance_whose_check_passes_late_waits_for_a_newer_one(client, other_client, until, exclusive):
     healthy = threading.Event()
     check = {"check": healthy.is_set, "check_interval": 0.05, "check_timeout": 60}
     older = client.register(INSTANCE, ttl=60, exclusive=exclusive, **check)
     newer = other_client.register(INSTANCE, ttl=60)
     assert (older.state, newer.state) == (RegistrationState.PAUSED, RegistrationState.REGISTERED)
     healthy.set()
-    winner, loser = (newer, older) if exclusive else (older, newer)
-    until(lambda: (winner.state, loser.state) == (RegistrationState.REGISTERED, RegistrationState.CONFLICT))
-    assert client.kv.get(winner.key).lease == winner.lease_id
+    until(lambda: older.state is not RegistrationState.PAUSED)
+    assert (older.state, client.kv.get(newer.key).lease) == (RegistrationState.CONFLICT, newer.lease_id)
+    newer.deregister()
+    until(lambda: older.state is RegistrationState.REGISTERED)
 
 
 def test_a_health_check_in_asyncio_may_be_a_plain_function(run_with_aio_client):

@@ -151,14 +151,24 @@ def test_an_older_registration_in_the_background_takes_the_id_once_it_reaches_et
     assert stored(older).lease == older.lease_id
 
 
-def test_after_a_conflict_an_instance_stays_away_although_the_other_has_left(client, other_client, stored, until):
-    older = client.register(INSTANCE)
-    with other_client.register(INSTANCE):
+@each_api
+def test_after_a_conflict_an_instance_is_listed_again_when_the_other_has_left(client, other_client, stored, until):
+    older = client.register(INSTANCE, ttl=60)
+    with other_client.register(INSTANCE, ttl=60):
         until(lambda: older.state is RegistrationState.CONFLICT)
-    with pytest.raises(ConflictError):
-        older.resume()
-    time.sleep(0.5)  # nothing happens
-    assert (older.state, stored(older)) == (RegistrationState.CONFLICT, None)
+        with pytest.raises(ConflictError):
+            older.update(address="changed:1")
+    until(lambda: older.state is RegistrationState.REGISTERED)
+    assert b"changed:1" in stored(older).value
+
+
+def test_a_registration_whose_block_is_refused_for_a_conflict_ends(client, other_client, until):
+    older = client.register(INSTANCE, ttl=60)
+    other_client.register(INSTANCE, ttl=60)
+    until(lambda: older.state is RegistrationState.CONFLICT)
+    with pytest.raises(ConflictError), older:
+        pytest.fail("the body ran without a registration")
+    until(lambda: older.state is RegistrationState.DEREGISTERED)
 
 
 def test_wrong_arguments_are_refused_by_name_and_change_nothing(client):

@@ -1,7 +1,10 @@
-//! Two owners register the same id: the newer registration wins, and the older owner is notified.
+//! Two owners register the same id: the newer registration wins, and the older one waits until the id is free.
 
-use gocore_etcd_core::{Client, DescriptorUpdate, ErrorKind, RegisterOptions, RegistrationState};
+use std::time::Duration;
+
+use gocore_etcd_core::{Client, DescriptorUpdate, ErrorKind, HealthCheck, RegisterOptions, RegistrationState};
 use gocore_etcd_tests::{Server, eventually};
+use tokio::sync::watch;
 use tokio::time::timeout;
 
 use crate::fixtures::{
@@ -124,11 +127,119 @@ async fn a_paused_registration_leaves_the_key_to_an_earlier_one_until_it_resumes
     let revision = async || etcd.kv_client().get(KEY, None).await.expect("get").header().expect("header").revision();
     let resumed_at = revision().await;
     // Nothing may happen, also after the registrations have begun to watch their key.
-    tokio::time::sleep(std::time::Duration::from_millis(500)).await;
+    tokio::time::sleep(Duration::from_millis(500)).await;
     assert_eq!(revision().await, resumed_at);
     assert_eq!(stored_value_and_lease(&etcd).await.expect("it is there").1, earlier.lease_id());
 
     later.resume().await.expect("resume");
     until_state(&earlier, RegistrationState::Conflict).await;
     assert_eq!(stored_value_and_lease(&etcd).await.expect("it is there").1, later.lease_id());
+}
+
+#[tokio::test]
+async fn an_instance_is_listed_again_each_time_its_id_is_free_as_it_was_changed_meanwhile() {
+    let server = Server::plain().await;
+    let (client, etcd) = (client_of(&server).await, server.client().await);
+    let ours = client.register(billing_descriptor("ours:1"), LONG_TTL).await.expect("register");
+    for is_paused in [false, true, false] {
+        let theirs = register_elsewhere(&etcd, "theirs:2").await;
+        until_state(&ours, RegistrationState::Conflict).await;
+        let address = format!("ours:{theirs}");
+        let change = DescriptorUpdate { address: Some(address.clone()), ..DescriptorUpdate::default() };
+        assert_eq!(ours.update(change).await.expect_err("the id is taken").kind(), ErrorKind::Conflict);
+        if is_paused {
+            assert_eq!(ours.pause().await.expect_err("the id is taken").kind(), ErrorKind::Conflict);
+        }
+        assert_eq!(stored_value_and_lease(&etcd).await.expect("it is there").1, theirs);
+        etcd.lease_client().revoke(theirs).await.expect("revoke");
+        if is_paused {
+            until_state(&ours, RegistrationState::Paused).await;
+            assert_eq!(stored_value_and_lease(&etcd).await, None);
+            ours.resume().await.expect("the id is free");
+        }
+        until_state(&ours, RegistrationState::Registered).await;
+        until_registered_with_other_lease(&etcd, &address, theirs).await;
+        assert!(client.metrics().contains("missing{kind=\"instance\"} 0"));
+    }
+}
+
+#[tokio::test]
+async fn of_the_processes_that_wait_for_an_id_one_gets_it_and_keeps_it() {
+    let server = Server::plain().await;
+    let etcd = server.client().await;
+    let mut all = Vec::new();
+    for _ in 0..4 {
+        all.push(client_of(&server).await.register(billing_descriptor("a:1"), LONG_TTL).await.expect("register"));
+    }
+    while !all.is_empty() {
+        let settled = async || {
+            let (_, lease) = stored_value_and_lease(&etcd).await?;
+            let waiting = all.iter().filter(|each| each.state() == RegistrationState::Conflict).count();
+            let holder = all.iter().position(|each| each.lease_id() == lease);
+            holder.filter(|_| waiting == all.len() - 1)
+        };
+        let holder = eventually(WAIT_TIMEOUT, "one holder, and all others wait", settled).await;
+        let stored = etcd.kv_client().get(KEY, None).await.expect("get");
+        assert_eq!(stored.kvs()[0].version(), if all.len() == 4 { 4 } else { 1 }, "nobody has replaced the holder");
+        all.remove(holder).deregister().await.expect("deregister");
+    }
+}
+
+#[tokio::test]
+async fn a_late_check_replaces_the_holder_from_before_the_start_but_not_a_newer_one() {
+    for (is_background, has_successor) in [(false, false), (false, true), (true, false), (true, true)] {
+        let server = Server::plain().await;
+        let (client, etcd) = (client_of(&server).await, server.client().await);
+        register_elsewhere(&etcd, "old:1").await;
+        let (health, is_healthy) = watch::channel(false);
+        let check =
+            HealthCheck::new(move || std::future::ready(if *is_healthy.borrow() { Ok(()) } else { Err("down") }));
+        let check = check.interval(Duration::from_millis(10)).timeout(LONG_TTL);
+        let (descriptor, options) = (billing_descriptor("ours:2"), RegisterOptions::default());
+        let reads = async || server.metrics().await.requests_of("Range");
+        let before = reads().await;
+        let ours = if is_background {
+            let ours = client.register_checked_in_background(descriptor, LONG_TTL, options, check);
+            eventually(WAIT_TIMEOUT, "it has read the key", async || (reads().await > before).then_some(())).await;
+            ours
+        } else {
+            client.register_checked(descriptor, LONG_TTL, options, check).await
+        };
+        let ours = ours.expect("register");
+        assert_eq!((ours.state(), reads().await - before), (RegistrationState::Paused, is_background.into()));
+        let successor = if has_successor { Some(register_elsewhere(&etcd, "new:3").await) } else { None };
+        health.send_replace(true);
+        if let Some(successor) = successor {
+            until_state(&ours, RegistrationState::Conflict).await;
+            assert_eq!(stored_value_and_lease(&etcd).await.expect("it is there").1, successor);
+            etcd.lease_client().revoke(successor).await.expect("revoke");
+        }
+        until_registered_with_other_lease(&etcd, "ours:2", 0).await;
+    }
+}
+
+#[tokio::test]
+async fn a_refused_exclusive_start_and_what_its_own_client_has_replaced_do_not_come_back() {
+    let server = Server::plain().await;
+    let (client, other, etcd) = (client_of(&server).await, client_of(&server).await, server.client().await);
+    let register =
+        async |client: &Client| client.register(billing_descriptor("a:1"), LONG_TTL).await.expect("register");
+    let witness = register(&client_of(&server).await).await;
+    let replaced_in_conflict = register(&client).await;
+    until_state(&witness, RegistrationState::Conflict).await;
+    witness.pause().await.expect_err("the id is taken");
+    register_elsewhere(&etcd, "theirs:2").await;
+    until_state(&replaced_in_conflict, RegistrationState::Conflict).await;
+    let replaced = register(&client).await;
+    let last = register(&client).await;
+    let exclusive = RegisterOptions { exclusive: true, timeout: None };
+    let refused = other.register_in_background(billing_descriptor("b:2"), LONG_TTL, exclusive).expect("valid");
+    let ended = [replaced_in_conflict, replaced, refused];
+    for each in &ended {
+        until_state(each, RegistrationState::Conflict).await;
+    }
+    last.deregister().await.expect("deregister");
+    until_state(&witness, RegistrationState::Paused).await;
+    witness.resume().await.expect("nobody else has taken the id");
+    assert_eq!(ended.each_ref().map(|each| each.state()), [RegistrationState::Conflict; 3]);
 }

@@ -20,7 +20,8 @@ pub enum RegistrationState {
     Suspect = 2,
     /// The instance is not in etcd, or may not be. It is registered again as soon as etcd answers.
     Recovering = 3,
-    /// Another process has the id, and this registration has stopped for good.
+    /// Another registration has the id. This one is registered again once the id is free, unless it was refused as
+    /// exclusive or its own client has replaced it.
     Conflict = 4,
     /// The instance was deregistered, or its client was closed. No other state follows.
     Deregistered = 5,
@@ -44,6 +45,8 @@ pub(super) struct Status {
     pub(super) is_ended_by_owner: bool,
     /// Whether a later publisher of the same client has taken the key, or tries again after a conflict.
     pub(super) is_replaced_by_owner: bool,
+    /// Whether the publisher is exclusive, and the key existed at its start.
+    pub(super) is_refused: bool,
     /// Whether the key stays after the end, until its lease expires.
     pub(super) is_left_to_expire: bool,
     /// Makes the value that is written just before the key is removed.
@@ -74,6 +77,7 @@ impl Status {
             generation: FIRST_GENERATION,
             is_ended_by_owner: false,
             is_replaced_by_owner: false,
+            is_refused: false,
             is_left_to_expire: false,
             last_value: None,
             awaited_generation: if spec.background { 0 } else { FIRST_GENERATION },
@@ -182,7 +186,22 @@ impl Status {
 
     /// Whether the key will never be written again.
     pub(super) fn is_final(&self) -> bool {
-        self.is_ended_by_owner || self.has_task_stopped() || self.state == RegistrationState::Conflict
+        let has_given_up = self.is_in_conflict() && (self.is_refused || self.is_replaced_by_owner);
+        self.is_ended_by_owner || self.has_task_stopped() || has_given_up
+    }
+
+    pub(super) fn is_in_conflict(&self) -> bool {
+        self.state == RegistrationState::Conflict
+    }
+
+    /// The other holder has left the key. Returns whether that ends the conflict.
+    pub(super) fn end_conflict(&mut self) -> bool {
+        if self.is_final() {
+            return false;
+        }
+        self.failure = None;
+        self.state = if self.is_wanted() { RegistrationState::Recovering } else { RegistrationState::Paused };
+        true
     }
 
     /// Whether etcd does not have the newest generation yet.

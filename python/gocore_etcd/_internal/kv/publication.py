@@ -12,7 +12,7 @@ from gocore_etcd._internal.shared.handlers import Subscription
 from gocore_etcd._internal.shared.job_interruption import note_closed_error
 from gocore_etcd._internal.shared.releasable import ReleasableBase
 from gocore_etcd._registry import RegistrationState
-from gocore_etcd._time import Timeout, request_timeout_ns
+from gocore_etcd._time import DEFAULT, Timeout, request_timeout_ns
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -60,6 +60,8 @@ class PublishedBase(ReleasableBase):
         op, state, key = f"{self._op}.enter", self.state, self._native.key
         key = key if isinstance(key, str) else key.decode(errors="replace")
         if state is RegistrationState.CONFLICT:
+            # No block will end it, and the key would come back once it is free. The dropped operation continues.
+            self._release(DEFAULT).start()
             raise ConflictError(f"{op}: conflict: {self._end_messages[0]} key={key}", op=op, key=key)
         if state is RegistrationState.DEREGISTERED:
             note_closed_error(self._client._native_client(op).id)  # noqa: SLF001
