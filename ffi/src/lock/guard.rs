@@ -3,9 +3,11 @@
 //! A guard is the condition that a lock or leadership is still held. The `then_ops` of a transaction with a guard run
 //! only while it is, unless a restore of etcd has brought back a former owner.
 //!
-//! After a loss, the call fails with LOST, or its conditions count as false. So a compare-and-swap loop must also check
-//! the lock. If guards are the only conditions, a loss runs the `else_ops`, writes included. The guards of a nested
-//! transaction protect only that one. See "Transactions" in docs/keys.md.
+//! After a loss, the call fails with LOST. But if guards are the only conditions and there are `else_ops`, a loss runs
+//! these, writes included. The guards of a nested transaction protect only that one.
+//!
+//! While the owner holds it, a guarded write of its client whose call has ended never takes effect after a later one.
+//! See "Transactions" in docs/keys.md.
 
 use std::ffi::{CString, c_char};
 use std::ptr;
