@@ -2,11 +2,13 @@
 
 use std::time::Duration;
 
-use gocore_etcd_core::{ErrorKind, Op, Range, Txn};
+use bytes::Bytes;
+use gocore_etcd_core::{Op, Range, Txn};
 use gocore_etcd_tests::fixtures::client;
-use gocore_etcd_tests::{GrpcProxy, Server, ServerOptions, eventually, needs_etcd};
+use gocore_etcd_tests::relay::{self, Action, Interceptor, Status};
+use gocore_etcd_tests::{GrpcProxy, needs_etcd};
 
-use crate::fixtures::{WAIT_TIMEOUT, client_of, put_keys, server_and_client};
+use crate::fixtures::{put_keys, server_and_client};
 
 #[tokio::test]
 async fn a_serializable_read_behind_the_grpc_proxy_shows_each_change() {
@@ -33,12 +35,23 @@ async fn a_serializable_read_behind_the_grpc_proxy_shows_each_change() {
     is_current("the end of a lease").await;
 }
 
+/// Answers as an old etcd does whose database has grown beyond its quota.
+#[derive(Clone)]
+struct FullDatabase;
+
+impl Interceptor for FullDatabase {
+    fn on_request(&self, method: &str, _message: &Bytes) -> Action {
+        match method {
+            "Txn" => Action::Refuse(Status(8, "etcdserver: mvcc: database space exceeded")),
+            _ => Action::Forward,
+        }
+    }
+}
+
 #[tokio::test]
-async fn a_full_database_answers_a_serializable_read() {
-    let server = Server::start(ServerOptions::new().quota_backend_bytes(1 << 20)).await;
-    let kv = client_of(&server).await.kv();
-    kv.put("/k", "v").await.expect("put");
-    let refusal = eventually(WAIT_TIMEOUT, "etcd is full", async || kv.put("/ballast", vec![0; 400_000]).await.err());
-    assert_eq!(refusal.await.kind(), ErrorKind::ResourceExhausted);
+async fn a_full_database_that_refuses_all_transactions_answers_a_serializable_read() {
+    let (server, direct) = server_and_client().await;
+    direct.kv().put("/k", "v").await.expect("put");
+    let kv = client([relay::start(server.address(), FullDatabase).await.to_string()]).await.kv();
     assert_eq!(kv.list(Range::key("/k").serializable()).await.expect("list").kvs[0].value, b"v");
 }
