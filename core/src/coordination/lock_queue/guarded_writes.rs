@@ -132,7 +132,7 @@ impl ContenderQueue {
             // Only a fence leads to another attempt.
             let mut attempt = if fences.is_empty() { take(&mut txn) } else { txn.clone() };
             let rewriting = attempt.rewrite(conditions, kv_client.transport().may_have_user());
-            match rewriting.outcome(write.commit(&kv_client, attempt, kind).await?) {
+            match rewriting.outcome(Box::pin(write.commit(&kv_client, attempt, kind)).await?) {
                 Ok(outcome) => return Ok(outcome),
                 Err(FenceRaised { revisions }) => {
                     fences.iter().zip(revisions).for_each(|(each, revision)| each.fence.record_raised(revision));
