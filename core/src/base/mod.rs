@@ -8,6 +8,7 @@ pub(crate) mod client_config;
 pub(crate) mod concurrency_limit;
 pub(crate) mod descriptor;
 pub(crate) mod duration;
+pub mod encoding;
 pub(crate) mod error;
 pub(crate) mod escape;
 pub(crate) mod event_stream;

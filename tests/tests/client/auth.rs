@@ -151,19 +151,18 @@ async fn the_last_password_stays_in_use_if_its_file_cannot_be_read() {
 }
 
 #[tokio::test]
-async fn a_refusal_names_the_byte_order_mark_of_a_password_file() {
+async fn a_byte_order_mark_names_the_encoding_of_a_password_file() {
     let server = Server::start(ServerOptions::new().auth(Auth::simple(Duration::from_secs(300)))).await;
     let (auth, file) = (server.auth().expect("a user"), tempfile::NamedTempFile::new().expect("a file"));
     let config = ClientConfig::new([server.endpoint()]).user_with_password_file(&auth.user, file.path());
-    let marked = format!("\u{feff}{}", auth.password);
-    for password in ["wrong", &marked] {
-        std::fs::write(&file, password).expect("written");
-        let error = Client::connect(config.clone()).await.expect_err("refused");
-        assert_eq!(error.kind(), ErrorKind::Unauthenticated, "{error}");
-        assert_eq!(error.to_string().contains("byte order mark"), password == marked, "{error}");
+    let marked = format!("\u{feff}{}\r\n", auth.password);
+    for content in [marked.encode_utf16().flat_map(u16::to_le_bytes).collect(), marked.into_bytes()] {
+        std::fs::write(&file, content).expect("written");
+        drop(connect_with(config.clone()).await);
     }
-    server.client().await.user_change_password(auth.user.as_str(), marked).await.expect("changed");
-    drop(connect_with(config).await);
+    std::fs::write(&file, b"hush\xe4").expect("written");
+    let error = Client::connect(config).await.expect_err("refused").to_string();
+    assert!(error.contains("password_file: is not UTF-8") && !error.contains("hush"), "{error}");
 }
 
 #[tokio::test]

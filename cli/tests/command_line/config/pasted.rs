@@ -122,9 +122,11 @@ async fn the_headers_of_a_difference_have_no_control_characters() {
 }
 
 #[tokio::test]
-async fn a_byte_order_mark_before_a_value_is_ignored() {
+async fn a_byte_order_mark_names_the_encoding_of_a_value() {
     let (shell, file) = (Shell::open().await, tempfile::NamedTempFile::new().unwrap());
-    for (input, code) in [("\u{feff}80\r\n", 0), ("\u{feff}", 65)] {
+    for (input, code) in
+        [(&b"\xef\xbb\xbf80\r\n"[..], 0), (b"\xfe\xff\x008\x000", 0), (b"\xef\xbb\xbf", 65), (b"\xe4", 65)]
+    {
         fs::write(&file, input).unwrap();
         let mut set = shell.command(&["config", "set", "app", "port", "--stdin"]);
         assert_eq!(CommandOutput::of(set.stdin(File::open(&file).unwrap())).await.code, code);

@@ -7,6 +7,7 @@ use std::path::{Path, PathBuf};
 use zeroize::Zeroizing;
 
 use crate::base::blocking;
+use crate::base::encoding::decode_text;
 
 /// The maximum size of a password file. A larger file is refused.
 const MAX_FILE_BYTES: usize = 4096;
@@ -48,7 +49,7 @@ impl Password {
     }
 }
 
-/// The content of the file without the line break at its end. Blocks on disk I/O.
+/// The text of the file without the line break at its end. Blocks on disk I/O.
 ///
 /// # Errors
 /// Why the file cannot be used. The path is omitted, because it may be a password that was given in the wrong place.
@@ -64,6 +65,7 @@ pub(super) fn read_file(path: &Path) -> Result<Zeroizing<String>, String> {
     if read.map_err(unreadable)? > MAX_FILE_BYTES {
         return Err(format!("password_file: is larger than {MAX_FILE_BYTES} bytes"));
     }
-    let text = std::str::from_utf8(&content).map_err(|_| "password_file: is not UTF-8")?;
+    let mut text = Zeroizing::new(String::new());
+    decode_text(&content, &mut text).map_err(|why| format!("password_file: is {why}"))?;
     Ok(Zeroizing::new(text.trim_end_matches(['\n', '\r']).to_owned()))
 }

@@ -91,11 +91,14 @@ async fn a_saved_file_keeps_its_comments_and_its_byte_order_mark() {
     let fixture = with_file("\u{feff}# how many\r\nport: 1 # one\r\n");
     fixture.source.save(&document("port: 2")).await.unwrap();
     assert_eq!(fs::read_to_string(fixture.file()).unwrap(), "\u{feff}# how many\r\nport: 2 # one\r\n");
-    let fixture = with_file(b"# Espa\xf1a\nport: 1\nplace: A\n");
-    fixture.source.save(&document("port: 2\nplace: A")).await.unwrap();
-    assert_eq!(fs::read(fixture.file()).unwrap(), b"# Espa\xf1a\nport: 2\nplace: A\n");
-    fixture.source.save(&document("port: 2\nplace: Łódź")).await.unwrap();
-    assert_eq!(fs::read_to_string(fixture.file()).unwrap(), "place: \"Łódź\"\nport: 2\n", "in UTF-8");
+}
+
+#[test]
+fn a_file_in_a_code_page_is_not_edited() {
+    let content = b"# \xcc\xee\xf1\xea\xe2\xe0\nport: 1\n";
+    let fixture = with_file(content);
+    assert_eq!(save_during(&fixture, drop).unwrap_err().kind(), ErrorKind::Malformed);
+    assert_eq!(fs::read(fixture.file()).unwrap(), content);
 }
 
 /// Saves `level: debug` while somebody else does something to the file.

@@ -44,6 +44,10 @@ fn hint(kind: &ErrorKind) -> Option<&'static str> {
             "check the indentation of this line, and whether a quote or bracket above it is still open"
         }
         Kind::CommentInterceptedScalar => "check the indentation of the line after this comment",
+        // UTF-16 without a byte-order mark has one beside each Latin letter.
+        Kind::UnexpectedCharacter { character: '\0' } => {
+            "an invisible control character: remove it, or save the file as UTF-8"
+        }
         Kind::UnexpectedCharacter { character } if character.is_control() => {
             "an invisible control character: remove it"
         }

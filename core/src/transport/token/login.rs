@@ -9,21 +9,18 @@ use std::sync::Arc;
 use tokio::sync::{MutexGuard, oneshot};
 
 use super::{AuthOutcome, Login, Refusal, TokenVersion, Tokens};
-use crate::base::client_config::{Credentials, Password};
+use crate::base::client_config::Credentials;
 use crate::base::error::{Error, ErrorKind, Result};
 use crate::base::sync::locked;
 use crate::base::tasks::Tasks;
 use crate::base::time::{Deadline, SuspendAwareInstant};
 
-const BYTE_ORDER_MARK_HINT: &str =
-    "password_file starts with a byte order mark, which counts as a part of the password: save the file without it";
 const LINE_BREAK_HINT: &str = "the password ends with a line break, which counts as a part of it";
 
 /// The right to log in, which one task has at a time.
 struct Turn<'a> {
     refusal: MutexGuard<'a, Option<Refusal>>,
     user: Login,
-    is_from_file: bool,
 }
 
 impl Tokens {
@@ -96,7 +93,6 @@ impl Tokens {
             return Ok(None);
         }
         let Credentials { name, password } = locked(credentials).clone();
-        let is_from_file = matches!(password, Password::File(_));
         let password = self.read_password(op, password).await?;
         if let Some(Refusal { error, password: refused, until, .. }) = &*refusal
             && *refused == password
@@ -104,14 +100,14 @@ impl Tokens {
         {
             return Err(error.clone().with_op(op));
         }
-        Ok(Some(Turn { refusal, user: Login { name, password }, is_from_file }))
+        Ok(Some(Turn { refusal, user: Login { name, password } }))
     }
 
     async fn log_in<F>(&self, op: &'static str, turn: Turn<'_>, authenticate: impl Fn(Login) -> F) -> Result<()>
     where
         F: Future<Output = Result<AuthOutcome>>,
     {
-        let Turn { refusal, user: Login { name, password }, is_from_file } = turn;
+        let Turn { refusal, user: Login { name, password } } = turn;
         // Boxed, because most tasks only wait for the login of another.
         let attempt = |password| Box::pin(authenticate(Login { name: name.clone(), password }));
         let accepted = locked(&self.accepted).clone().filter(|accepted| *accepted != password);
@@ -120,9 +116,6 @@ impl Tokens {
             (granted, _) => granted.inspect(|_| *locked(&self.accepted) = Some(password.clone())),
         };
         let granted = granted.map_err(|error| match error.kind() {
-            ErrorKind::Unauthenticated if is_from_file && password.starts_with('\u{feff}') => {
-                error.append_detail(BYTE_ORDER_MARK_HINT)
-            }
             ErrorKind::Unauthenticated if password.ends_with(['\n', '\r']) => error.append_detail(LINE_BREAK_HINT),
             _ => error,
         });

@@ -1,7 +1,7 @@
 use super::*;
 use crate::config::change::Change;
 use crate::config::raw_value::RawValue;
-use crate::config::value::Map;
+use crate::config::value::{Map, Value};
 
 fn read(bytes: &[u8]) -> Result<Value, String> {
     decode(bytes).and_then(|text| text.parse()).map(|parsed| parsed.value.value()).map_err(|error| error.to_string())
@@ -16,7 +16,7 @@ fn utf16(text: &str, bytes: fn(u16) -> [u8; 2]) -> Vec<u8> {
 }
 
 #[test]
-fn a_detectable_encoding_is_read() {
+fn utf8_and_what_a_byte_order_mark_names_are_read() {
     let text = "place: Köln 東京 🏔\r\n";
     let with_bom = format!("\u{feff}{text}");
     for bytes in [
@@ -24,31 +24,26 @@ fn a_detectable_encoding_is_read() {
         with_bom.as_bytes().to_vec(),
         utf16(&with_bom, u16::to_le_bytes),
         utf16(&with_bom, u16::to_be_bytes),
-        utf16(text, u16::to_le_bytes),
-        utf16(text, u16::to_be_bytes),
     ] {
         assert_eq!(read(&bytes), map_with_place("Köln 東京 🏔"), "{bytes:?}");
     }
 }
 
 #[test]
-fn a_letter_that_all_latin_code_pages_share_is_read_inside_a_word() {
-    assert_eq!(read(b"place: K\xf6ln"), map_with_place("Köln"));
-    assert_eq!(read(b"place: Gro\xdfstra\xdfe, \xd6sterreich"), map_with_place("Großstraße, Österreich"));
-    assert_eq!(read(b"place: F\xfc\xdfe"), map_with_place("Füße"));
-}
-
-#[test]
-fn an_ambiguous_code_page_is_refused_with_the_position_and_advice() {
+fn the_first_invalid_byte_is_refused_with_its_position_and_the_cure() {
     for (bytes, position) in [
-        (&b"a: 1\nplace: Espa\xf1a"[..], "line 2, column 12:"),
-        // Cyrillic letters in code page 1251, and `5 m³` in code page 850.
-        (b"place: \xcc\xee\xf1\xea\xe2\xe0", "line 1, column 8:"),
-        (b"place: 5 m\xfc", "line 1, column 11:"),
-        // The file contains UTF-8 too, so it is damaged.
-        (b"# \xc3\xa4\nplace: K\xf6ln", "line 2, column 9:"),
-        (b"\xf1: 1", "line 1, column 1:"),
-        (b"- [1, {a: \xf1}]", "line 1, column 11:"),
+        (&b"a: 1\nplace: K\xf6ln"[..], "line 2, column 9:"),
+        (b"a: 1\r\nb: 2\rplace: Sim\xe4es", "line 3, column 11:"),
+        (b"\xef\xbb\xbfplace: \xc3\xa4\xcc\xee", "line 1, column 9:"),
+        (b"a: 1\n# Espa\xf1a\n", "line 2, column 7:"),
+        (b"a: 1\n\xf1: 1", "line 2, column 1:"),
+        // Half a character of UTF-8, and of UTF-16.
+        (b"a: \xe6\x9d", "line 1, column 4:"),
+        (b"\xff\xfea\0:", "line 1, column 2:"),
+        (b"\xfe\xff\0\n\xd8\0\0a", "line 2, column 1:"),
+        // UTF-32.
+        (b"\xff\xfe\0\0a\0\0\0", "line 1, column 1:"),
+        (b"\0\0\xfe\xff\0\0\0a", "line 1, column 1:"),
     ] {
         let error = read(bytes).unwrap_err();
         assert!(error.starts_with(position) && error.ends_with("save the file as UTF-8"), "{error}");
@@ -56,16 +51,19 @@ fn an_ambiguous_code_page_is_refused_with_the_position_and_advice() {
 }
 
 #[test]
-fn the_code_page_of_a_comment_does_not_matter() {
-    assert_eq!(read(b"# Espa\xf1a\nplace: Madrid # \xcc\xee\n"), map_with_place("Madrid"));
+fn utf16_without_a_byte_order_mark_is_refused() {
+    for text in ["port: 1\n", "# note\nport: 1\n", "{\"port\": 1}", "\nport: 1", "---\nport: 1", "place: Köln"] {
+        for unit in [u16::to_le_bytes, u16::to_be_bytes] {
+            let error = read(&utf16(text, unit)).unwrap_err();
+            assert!(error.ends_with("save the file as UTF-8"), "{text:?}: {error}");
+        }
+    }
 }
 
 #[test]
-fn half_a_character_or_another_encoding_is_refused() {
-    for bytes in [&b"\xff\xfea\0:"[..], b"\xff\xfe\0\xd8a\0", b"\xff\xfe\0\0a\0\0\0", b"\0a\0"] {
-        let error = read(bytes).unwrap_err();
-        assert!(error.contains("UTF-") && error.contains("save it as UTF-8"), "{error}");
-    }
+fn a_long_file_that_was_read_up_to_half_a_character_is_refused_for_its_length() {
+    let error = read(&[&vec![b'a'; yaml::MAX_BYTES + 1][..], b"\xc3"].concat()).unwrap_err();
+    assert!(error.contains("longer than"), "{error}");
 }
 
 fn edit(bytes: &[u8], changes: &[Change]) -> Option<Vec<u8>> {
@@ -77,32 +75,16 @@ fn edit(bytes: &[u8], changes: &[Change]) -> Option<Vec<u8>> {
 #[test]
 fn a_changed_file_keeps_its_encoding() {
     let changes = [Change { path: vec!["port".to_owned()], value: Some(2.into()) }];
-    for (before, after) in [
-        (
-            &b"# Espa\xf1a\nport: 1 # K\xf6ln\nplace: K\xf6ln\n"[..],
-            &b"# Espa\xf1a\nport: 2 # K\xf6ln\nplace: K\xf6ln\n"[..],
-        ),
-        // A damaged file: most of it is in UTF-8.
-        (b"# \xc3\xa4 \xf1\nport: 1\n", b"# \xc3\xa4 \xf1\nport: 2\n"),
-    ] {
-        assert_eq!(edit(before, &changes).as_deref(), Some(after));
+    let text = "\u{feff}place: Köln 東京 🏔\r\nport: 1\r\n";
+    let encodings: [fn(&str) -> Vec<u8>; 4] = [
+        |text| text.into(),
+        |text| text.replace('\u{feff}', "").into(),
+        |text| utf16(text, u16::to_le_bytes),
+        |text| utf16(text, u16::to_be_bytes),
+    ];
+    for encode in encodings {
+        assert_eq!(edit(&encode(text), &changes), Some(encode(&text.replace('1', "2"))));
     }
-    for bom in ["", "\u{feff}"] {
-        let text = format!("{bom}place: Köln 東京 🏔\r\nport: 1\r\n");
-        let changed = text.replace('1', "2");
-        assert_eq!(edit(text.as_bytes(), &changes), Some(changed.clone().into_bytes()));
-        assert_eq!(edit(&utf16(&text, u16::to_le_bytes), &changes), Some(utf16(&changed, u16::to_le_bytes)));
-        assert_eq!(edit(&utf16(&text, u16::to_be_bytes), &changes), Some(utf16(&changed, u16::to_be_bytes)));
-    }
-}
-
-#[test]
-fn a_letter_that_the_code_page_may_lack_is_not_written_into_it() {
-    let change = |value: &str| [Change { path: vec!["place".to_owned()], value: Some(value.into()) }];
-    let file = b"place: K\xf6ln\n# Espa\xf1a\n";
-    assert_eq!(edit(file, &change("Zürich")).as_deref(), Some(&b"place: Z\xfcrich\n# Espa\xf1a\n"[..]));
-    assert_eq!(edit(file, &change("Łódź")), None);
-    assert_eq!(edit(file, &change("5 mü")), None);
 }
 
 #[test]
