@@ -132,7 +132,7 @@ impl Plan {
                     let minutes: f64 = value.parse().map_err(|_| invalid())?;
                     plan.duration = Some(Duration::try_from_secs_f64(60.0 * minutes).map_err(|_| invalid())?);
                 }
-                "--mutation" | "--mistake" => {
+                "--mutation" => {
                     let names = mutations::unique_by_name().map(|mutation| mutation.name);
                     plan.mutation = Some(one_of("mutation", names, &value)?);
                 }
