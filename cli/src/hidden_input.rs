@@ -1,13 +1,15 @@
 //! Switches the echo of a terminal off while a secret is typed.
 
 use std::io::{self, IsTerminal};
-use std::mem::MaybeUninit;
 use std::sync::OnceLock;
+
+use rustix::stdio::stdin;
+use rustix::termios::{LocalModes, OptionalActions, Termios, tcgetattr, tcsetattr};
 
 use crate::signals::{FORWARDED_SIGNALS, is_ignored};
 
 /// The terminal's settings from before.
-static SETTINGS: OnceLock<libc::termios> = OnceLock::new();
+static SETTINGS: OnceLock<Termios> = OnceLock::new();
 
 /// The echo is back when this is dropped, or when a signal terminates the program.
 pub(crate) struct HiddenInput {
@@ -21,22 +23,15 @@ impl HiddenInput {
         if !io::stdin().is_terminal() {
             return Ok(None);
         }
-        let check = |result| if result == 0 { Ok(()) } else { Err(io::Error::last_os_error()) };
-        let mut settings = MaybeUninit::zeroed();
-        // SAFETY: the pointer is valid, and all zeros are valid settings.
-        let mut settings = unsafe {
-            check(libc::tcgetattr(libc::STDIN_FILENO, settings.as_mut_ptr()))?;
-            settings.assume_init()
-        };
-        SETTINGS.get_or_init(|| settings);
+        let mut settings = tcgetattr(stdin())?;
+        SETTINGS.get_or_init(|| settings.clone());
         let handler = restore_and_terminate as extern "C" fn(i32) as libc::sighandler_t;
         // SAFETY: the handler makes only async-signal-safe calls.
         let handle = |signal| (signal, unsafe { libc::signal(signal, handler) });
         let hidden =
             Self { handlers: FORWARDED_SIGNALS.into_iter().filter(|it| !is_ignored(*it)).map(handle).collect() };
-        settings.c_lflag &= !libc::ECHO;
-        // SAFETY: the pointer is valid.
-        check(unsafe { libc::tcsetattr(libc::STDIN_FILENO, libc::TCSANOW, &raw const settings) })?;
+        settings.local_modes.remove(LocalModes::ECHO);
+        tcsetattr(stdin(), OptionalActions::Now, &settings)?;
         Ok(Some(hidden))
     }
 }
@@ -53,8 +48,8 @@ impl Drop for HiddenInput {
 
 fn restore() {
     if let Some(settings) = SETTINGS.get() {
-        // SAFETY: the pointer is valid. The call fails only if the terminal is gone.
-        unsafe { libc::tcsetattr(libc::STDIN_FILENO, libc::TCSANOW, settings) };
+        // The call fails only if the terminal is gone.
+        let _ = tcsetattr(stdin(), OptionalActions::Now, settings);
     }
 }
 

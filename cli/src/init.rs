@@ -6,8 +6,11 @@ use std::mem::MaybeUninit;
 use std::os::unix::process::ExitStatusExt;
 use std::process::{self, ExitStatus};
 
+use rustix::process::{WaitOptions, wait};
+
 use crate::failure::{self, CliResult, Failure};
 use crate::signals::{FORWARDED_SIGNALS, set_mask, signal_set};
+use crate::watchdog::send_signal;
 
 /// As process 1, returns in a child and exits with the child's exit code. This process must have only one thread.
 pub(crate) fn fork_if_process_1() -> CliResult<()> {
@@ -47,8 +50,7 @@ fn supervise(child: i32, awaited: &libc::sigset_t) -> ExitStatus {
             }
             // The terminal has sent it to the whole process group, so the child already has it.
             libc::SIGINT | libc::SIGQUIT if info.si_code == libc::SI_KERNEL => {}
-            // SAFETY: plain system call; the child was not reaped.
-            _ => drop(unsafe { libc::kill(child, signal) }),
+            _ => drop(send_signal(child, signal)),
         }
     }
 }
@@ -56,12 +58,9 @@ fn supervise(child: i32, awaited: &libc::sigset_t) -> ExitStatus {
 /// Reaps the processes that have exited. Returns the status of `child` if it is one of them.
 fn reap(child: i32) -> Option<ExitStatus> {
     loop {
-        let mut status = 0;
-        // SAFETY: the pointer is valid.
-        match unsafe { libc::waitpid(-1, &raw mut status, libc::WNOHANG) } {
-            ..=0 => return None,
-            pid if pid == child => return Some(ExitStatus::from_raw(status)),
-            _ => {}
+        let (pid, status) = wait(WaitOptions::NOHANG).ok()??;
+        if pid.as_raw_nonzero().get() == child {
+            return Some(ExitStatus::from_raw(status.as_raw()));
         }
     }
 }

@@ -1,8 +1,9 @@
 //! Decides when the processes of a command get SIGTERM and SIGKILL: before its deadline, or after it has exited and
 //! left some behind. It does no I/O; the time is a parameter.
 
-use std::mem::MaybeUninit;
 use std::time::Duration;
+
+use rustix::time::{ClockId, clock_gettime};
 
 /// How long processes that the command has left behind may keep running, for example a `tee` that still writes the last
 /// lines.
@@ -95,16 +96,11 @@ impl KillSchedule {
 /// The time in nanoseconds, on a clock that also runs while the machine is suspended, as the leases of etcd do.
 pub(super) fn now() -> u64 {
     #[cfg(target_os = "linux")]
-    const CLOCK: libc::clockid_t = libc::CLOCK_BOOTTIME;
+    const CLOCK: ClockId = ClockId::Boottime;
     // On macOS, this clock includes the time asleep.
     #[cfg(not(target_os = "linux"))]
-    const CLOCK: libc::clockid_t = libc::CLOCK_MONOTONIC;
-    let mut time = MaybeUninit::<libc::timespec>::zeroed();
-    // SAFETY: the pointer is valid, and all zeros are a valid timespec if the call fails, which it cannot.
-    let time = unsafe {
-        libc::clock_gettime(CLOCK, time.as_mut_ptr());
-        time.assume_init()
-    };
+    const CLOCK: ClockId = ClockId::Monotonic;
+    let time = clock_gettime(CLOCK);
     time.tv_sec as u64 * 1_000_000_000 + time.tv_nsec as u64
 }
 

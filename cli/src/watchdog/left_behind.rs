@@ -4,6 +4,8 @@ use std::collections::BTreeSet;
 use std::fs;
 use std::path::PathBuf;
 
+use rustix::process::{Pid, test_kill_process};
+
 use super::tree::{descendants, has_own_proc};
 
 /// How many processes a message names.
@@ -13,11 +15,11 @@ const MAX_NAMED: usize = 10;
 /// session of their own: tools such as ssh and gpg start them only for later calls. So is what reads from a daemon's
 /// pipe, as ssh's proxy does.
 pub(super) fn names() -> Vec<String> {
-    // SAFETY: plain system calls; 0 is no signal.
-    let (ours, daemons): (Vec<i32>, Vec<i32>) = unsafe {
-        let found = descendants().into_iter().filter(|pid| libc::kill(*pid, 0) == 0);
-        found.partition(|pid| libc::getsid(*pid) == libc::getsid(0))
-    };
+    let can_be_signalled = |pid: &i32| Pid::from_raw(*pid).is_some_and(|pid| test_kill_process(pid).is_ok());
+    // SAFETY: plain system calls. Not those of rustix, which cannot return the 0 of a session outside our PID namespace.
+    let is_in_our_session = |pid: &i32| unsafe { libc::getsid(*pid) == libc::getsid(0) };
+    let (ours, daemons): (Vec<_>, Vec<_>) =
+        descendants().into_iter().filter(can_be_signalled).partition(is_in_our_session);
     let pipes_of_daemons: BTreeSet<_> = daemons.into_iter().flat_map(pipes).collect();
     let serves_daemon = |pid: &i32| input(*pid).is_some_and(|input| pipes_of_daemons.contains(&input));
     let names: BTreeSet<_> = ours.into_iter().filter(|pid| !serves_daemon(pid)).take(MAX_NAMED).map(name).collect();
