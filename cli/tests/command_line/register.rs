@@ -3,6 +3,7 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
+use base64::prelude::{BASE64_STANDARD, Engine};
 use gocore_etcd_tests::eventually;
 use gocore_etcd_tests::fixtures::WAIT_TIMEOUT;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
@@ -65,6 +66,68 @@ async fn an_instance_is_registered_while_its_check_passes() {
     server.abort();
 }
 
+/// Answers each request with `head`, and sends the request to the receiver. Returns the server's address.
+async fn serve(head: String) -> (std::net::SocketAddr, tokio::sync::mpsc::UnboundedReceiver<String>) {
+    let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let address = listener.local_addr().unwrap();
+    let (sender, requests) = tokio::sync::mpsc::unbounded_channel();
+    tokio::spawn(async move {
+        while let Ok((mut stream, _)) = listener.accept().await {
+            let mut request = [0; 1024];
+            let length = stream.read(&mut request).await.unwrap_or_default();
+            let _ = sender.send(String::from_utf8_lossy(&request[..length]).into_owned());
+            let _ = stream.write_all(format!("HTTP/1.1 {head}\r\ncontent-length: 0\r\n\r\n").as_bytes()).await;
+        }
+    });
+    (address, requests)
+}
+
+fn start_with_check(shell: &Shell, id: &str, url: &str) -> Job {
+    shell.start(&["register", "api", id, "10.0.0.1:80", "--check", url, "--check-timeout", "1m", "--", "sleep", "1000"])
+}
+
+#[tokio::test]
+async fn a_check_passes_whatever_headers_the_response_has() {
+    let shell = Shell::open().await;
+    let headers = ["\r\nA: one,\r\n two", "\r\nServer : old", "\r\nno header", &"\r\nA: b".repeat(500)];
+    let mut jobs = Vec::new();
+    for (id, headers) in headers.iter().enumerate() {
+        let (address, _) = serve(format!("200 OK{headers}")).await;
+        jobs.push(start_with_check(&shell, &id.to_string(), &format!("http://{address}")));
+    }
+    until_registered(&shell, headers.len()).await;
+}
+
+#[tokio::test]
+async fn a_check_sends_the_user_and_password_of_its_url_and_does_not_print_them() {
+    let shell = Shell::open().await;
+    for (given, sent) in [
+        ("hush", "hush:"),
+        (":hush", ":hush"),
+        ("me:hush%40%2F@", "me:hush@/@"),
+        ("me:hush%+1", "me:hush%+1"),
+        ("me:hush:1:2:3:4:5:6:7:8:9", "me:hush:1:2:3:4:5:6:7:8:9"),
+    ] {
+        let (address, mut requests) = serve("503 Not Yet".to_owned()).await;
+        let mut job = start_with_check(&shell, "one", &format!("http://{given}@{address}/health?key=hush"));
+        let message = job.stderr_line_with("answered 503").await;
+        assert!(!message.contains("hush"), "{message}");
+        let authorization = format!("authorization: Basic {}", BASE64_STANDARD.encode(sent));
+        let expected = format!("GET /health?key=hush HTTP/1.1\r\nhost: {address}\r\n{authorization}\r\n\r\n");
+        assert_eq!(requests.recv().await.unwrap(), expected);
+    }
+}
+
+#[tokio::test]
+async fn a_url_in_which_another_part_would_pass_for_the_host_is_refused() {
+    let (shell, (address, _)) = (Shell::open().await, serve("200 OK".to_owned()).await);
+    for url in ["http:///HOST", "http://HOST#hush@HOST", "http://HOST\\hush@HOST", "http://me:hush/@HOST", "HOST"] {
+        let url = url.replace("HOST", &address.to_string());
+        let refused = shell.run(&["register", "api", "one", "10.0.0.1:80", "--check", &url, "--", "true"]).await;
+        assert!(refused.code == 64 && !refused.err.contains("hush"), "{url}: {refused:?}");
+    }
+}
+
 #[tokio::test]
 async fn a_checked_command_gets_signals_while_etcd_does_not_answer() {
     let (shell, proxy) = Shell::open().await.with_env("ETCDCTL_COMMAND_TIMEOUT", "1h").behind_proxy();
@@ -118,7 +181,7 @@ async fn a_port_and_a_command_are_checked_and_each_change_is_printed_with_its_re
     until_printed("no result within 2s").await;
     until_registered(&shell, 0).await;
     server.abort();
-    until_printed(&format!("{url}/ failed: ")).await;
+    until_printed(&format!("{url} failed: ")).await;
 }
 
 #[tokio::test]
@@ -132,7 +195,7 @@ async fn an_https_check_verifies_the_server() {
     };
     let mut with_foreign_ca = start(&pki.foreign_ca.cert_file);
     let message = with_foreign_ca.stderr_line().await;
-    assert!(message.contains("/version?*** failed: invalid peer certificate"), "{message}");
+    assert!(message.contains("/version failed: invalid peer certificate"), "{message}");
     let _trusting = start(&pki.ca.cert_file);
     until_registered(&shell, 1).await;
 }
