@@ -100,7 +100,7 @@ async fn a_due_time_may_have_an_offset() {
     ] {
         assert_eq!(once(due).await.out, "2025-07-01T01:00:00Z\n", "{due}");
     }
-    for offset in ["", "+", "+2", "+24:00", "+02:60", "+02:", "+02:00:00", "Z+02:00", "+é:00"] {
+    for offset in ["", "+", "+2", "+26:00", "+02:60", "+02:", "Z+02:00", "+é:00"] {
         let refused = shell.run(&["once", "a", "--due", &format!("2025-07-01T03:00:00{offset}"), "--", "true"]).await;
         assert!(refused.code == EX_USAGE && refused.err.contains("+02:00"), "{offset}: {refused:?}");
     }

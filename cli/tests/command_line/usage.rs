@@ -1,5 +1,9 @@
 //! Bad use: one clear line on standard error, and the documented exit code.
 
+use std::time::Duration;
+
+use gocore_etcd_tests::{Auth, Server, ServerOptions};
+
 use crate::shell::Shell;
 
 async fn assert_refused(shell: &Shell, arguments: &[&str], code: i32, why: &str) {
@@ -30,6 +34,8 @@ async fn wrong_usage_is_one_line_and_exits_with_64() {
         (&["--cacert", "/missing", "locks"], "tls.ca"),
         (&["leader", "//"], "name: "),
         (&["register", "api", "a", "10.0.0.1:80", "--check-failures", "3", "--", "true"], "--check <URL>"),
+        (&["register", "api", "a", "10.0.0.1:80", "--check-interval", "3", "--", "true"], "--check <URL>"),
+        (&["once", "a", "--due", "1969-12-31T00:00:00Z", "--", "true"], "since 1970"),
         (&["register", "api", "a", "10.0.0.1:80", "--check", "tcp://127.0.0.1:80/health", "--", "true"], "--check"),
         (&["register", "api", "a/b", "10.0.0.1:80", "--check", &healthy_url, "--", "echo", "started"], "id"),
     ] {
@@ -84,17 +90,32 @@ async fn every_command_shows_an_example_and_is_in_the_bash_completion() {
 }
 
 #[tokio::test]
-async fn a_duration_in_months_gets_one_warning() {
+async fn no_duration_has_months_or_years() {
     let shell = Shell::open().await;
-    let finished = shell.run(&["lock", "a", "--ttl", "5M", "--", "true"]).await;
-    let warning = "gocore-etcd: warning: 5M is 152 days, because M is a month: write 5m for minutes, or 5months\n";
-    assert_eq!((finished.code, finished.err.as_str()), (0, warning));
-    for ttl in ["5m", "5months"] {
-        assert_eq!(shell.run(&["lock", "a", "--ttl", ttl, "--", "true"]).await.err, "");
+    for ttl in ["5M", "5months", "1y", "1h 5M"] {
+        assert_refused(&shell, &["lock", "a", "--ttl", ttl, "--", "true"], 64, "write 5m for minutes").await;
     }
-    assert_refused(&shell, &["once", "a", "--every", "5M", "--", "true"], 64, "no fixed length").await;
-    let checked = shell.with_env("ETCDCTL_DIAL_TIMEOUT", "5M").run(&["check"]).await;
-    assert_eq!(checked.err.matches(warning).count(), 1, "{checked:?}");
+    assert_eq!(shell.run(&["lock", "a", "--ttl", "5m", "--", "true"]).await.code, 0);
+    assert_refused(&shell.with_env("ETCDCTL_DIAL_TIMEOUT", "5M"), &["locks"], 64, "no fixed length").await;
+}
+
+#[tokio::test]
+async fn with_a_separate_password_a_colon_is_a_part_of_the_user_name() {
+    let server = Server::start(ServerOptions::new().auth(Auth::simple(Duration::from_secs(300)))).await;
+    let mut root = server.client().await;
+    root.user_add("team:api", "right", None).await.unwrap();
+    root.user_grant_role("team:api", "root").await.unwrap();
+    let file = tempfile::NamedTempFile::new().unwrap();
+    std::fs::write(&file, "right").unwrap();
+    let shell = Shell::of_user(&server).await;
+    let with_file = ["locks", "--password-file", file.path().to_str().unwrap()];
+    let refused = shell.run(&with_file).await;
+    assert!(refused.code == 77 && !refused.err.contains(&server.auth().unwrap().password), "{refused:?}");
+    let shell = shell.with_env("ETCDCTL_USER", "team:api");
+    assert_eq!(shell.run(&with_file).await.code, 0);
+    let shell = shell.with_env("ETCDCTL_PASSWORD", "right");
+    assert_eq!(shell.run(&["locks"]).await.code, 0);
+    assert_eq!(shell.run(&["locks", "--user", "team:api"]).await.code, 0);
 }
 
 #[tokio::test]
