@@ -3,7 +3,7 @@
 use std::future::poll_fn;
 use std::mem::MaybeUninit;
 use std::process::ExitCode;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicI32, Ordering};
 use std::task::Poll;
 
 use tokio::signal::unix::{Signal, SignalKind, signal};
@@ -19,21 +19,23 @@ static IS_INTERRUPTED: AtomicBool = AtomicBool::new(false);
 static IS_COMMAND_RUNNING: AtomicBool = AtomicBool::new(false);
 /// Whether the first SIGINT came while no command was running.
 static IS_INTERRUPTED_WITHOUT_COMMAND: AtomicBool = AtomicBool::new(false);
-/// Whether SIGINT or SIGTERM came while a command was running.
-static WAS_COMMAND_ASKED_TO_STOP: AtomicBool = AtomicBool::new(false);
+/// The last SIGINT or SIGTERM that came while a command was running, or 0.
+static STOP_SIGNAL_OF_COMMAND: AtomicI32 = AtomicI32::new(0);
 
 /// The handler of SIGINT and SIGTERM.
 extern "C" fn note_stop(signal: i32) {
     let is_command_running = IS_COMMAND_RUNNING.load(Ordering::Relaxed);
-    WAS_COMMAND_ASKED_TO_STOP.fetch_or(is_command_running, Ordering::Relaxed);
+    if is_command_running {
+        STOP_SIGNAL_OF_COMMAND.store(signal, Ordering::Relaxed);
+    }
     if signal == libc::SIGINT && !IS_INTERRUPTED.swap(true, Ordering::Relaxed) {
         IS_INTERRUPTED_WITHOUT_COMMAND.store(!is_command_running, Ordering::Relaxed);
     }
 }
 
-/// Whether SIGINT or SIGTERM came while a command was running.
-pub(crate) fn was_command_asked_to_stop() -> bool {
-    WAS_COMMAND_ASKED_TO_STOP.load(Ordering::Relaxed)
+/// SIGINT or SIGTERM, if one came while a command was running.
+pub(crate) fn stop_signal_of_command() -> Option<i32> {
+    Some(STOP_SIGNAL_OF_COMMAND.load(Ordering::Relaxed)).filter(|signal| *signal != 0)
 }
 
 /// Records that a command has started or exited.
