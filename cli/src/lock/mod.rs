@@ -7,3 +7,4 @@ pub(crate) mod jobs;
 pub(crate) mod list;
 pub(crate) mod lock_and_lead;
 mod schedule;
+pub(crate) mod unlock;

@@ -19,5 +19,6 @@ mod test_server;
 mod text;
 mod unattended;
 mod unavailable;
+mod unlock;
 mod usage;
 mod waiting_jobs;

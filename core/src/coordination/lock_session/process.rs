@@ -9,8 +9,13 @@ use serde::{Deserialize, Serialize};
 use crate::base::host;
 use crate::base::time::{MAX_UNIX_SECONDS, unix_seconds};
 
-/// Set for a program that an interpreter runs.
 static PROGRAM_NAME: OnceLock<String> = OnceLock::new();
+
+/// Sets the name by which reports and the owners of locks list this program, in place of that of its interpreter or
+/// supervisor. Only the first call has an effect.
+pub fn set_program_name(name: String) {
+    PROGRAM_NAME.get_or_init(|| name);
+}
 
 /// A process that uses this library.
 #[derive(Clone, Debug, Default, Deserialize, Serialize)]
@@ -33,12 +38,6 @@ impl Process {
         // A seed of the simulation must give the same messages in every process.
         let pid = if cfg!(simulation) { 1 } else { std::process::id() };
         Self { host: host::name(), pid, program, since: unix_seconds() }
-    }
-
-    /// Sets the name of this program, in place of that of its executable. Only the first call has an effect.
-    #[cfg(feature = "bridge")]
-    pub(crate) fn set_program_name(name: String) {
-        PROGRAM_NAME.get_or_init(|| name);
     }
 
     /// When the record was made. None if it has no valid time.
