@@ -154,6 +154,7 @@ impl Candidate {
             ttl: *ttl,
             deadline,
             on_position,
+            has_queued: None,
         }
     }
 }

@@ -84,6 +84,7 @@ impl LockRequest {
             ttl: *ttl,
             deadline,
             on_position: None,
+            has_queued: None,
         }
     }
 }

@@ -7,7 +7,7 @@ first is done. Kill the first with SIGKILL, and the second leads once the TTL ha
 import os
 import sys
 
-from gocore_etcd import AGAIN, Again, Client, DeadlineExceededError, Leader, Leadership, UnavailableError
+from gocore_etcd import AGAIN, Again, Client, Leader, Leadership
 
 
 def main() -> None:
@@ -23,10 +23,7 @@ def main() -> None:
             print_line(f"leading with fencing token {leadership.token}")
             if leadership.wait_lost(timeout=1):
                 return AGAIN
-            try:
-                return leadership.put(client.key("reports", "last"), b"all is well")
-            except (UnavailableError, DeadlineExceededError):
-                return AGAIN  # an outage; uncaught, its error would end the run
+            return leadership.put(client.key("reports", "last"), b"all is well")
 
         with client.observe("reporter", show):
             revision = write()

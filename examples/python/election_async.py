@@ -4,7 +4,7 @@ import asyncio
 import os
 import sys
 
-from gocore_etcd import AGAIN, Again, DeadlineExceededError, Leader, UnavailableError
+from gocore_etcd import Leader
 from gocore_etcd.aio import Client, Leadership
 
 
@@ -13,17 +13,14 @@ async def main() -> None:
     async with Client(sys.argv[1:] or ["127.0.0.1:2379"]) as client:
 
         @client.run_as_leader("reporter", f"process {os.getpid()}", ttl=10)
-        async def write(leadership: Leadership) -> int | Again:
+        async def write(leadership: Leadership) -> int:
             """Work for a second. If the leadership is lost, this is cancelled, and starts again once it is won.
 
             etcd refuses the write if another client leads by the time it arrives. Then the work starts again.
             """
             print(f"leading with fencing token {leadership.token}", flush=True)
             await asyncio.sleep(1)
-            try:
-                return await leadership.put(client.key("reports", "last"), b"all is well")
-            except (UnavailableError, DeadlineExceededError):
-                return AGAIN  # an outage; uncaught, its error would end the run
+            return await leadership.put(client.key("reports", "last"), b"all is well")
 
         with client.observe("reporter", show):
             revision = await write()

@@ -21,7 +21,7 @@ async fn main() -> Result<()> {
 
     let identity = format!("process {}", std::process::id());
     let work = |leadership| write_report(client.clone(), leadership);
-    let revision = client.run_as_leader("reporter", &identity, Duration::from_secs(10), work).await?;
+    let revision = client.run_as_leader_fallible("reporter", &identity, Duration::from_secs(10), work).await?;
     println!("the report was written at revision {revision}");
 
     // This also ends the observation: its next call fails with Closed.
@@ -32,16 +32,11 @@ async fn main() -> Result<()> {
 
 /// The leader's work. It is stopped when the leadership is lost. etcd refuses its write if somebody else leads by the
 /// time the write arrives; then the process campaigns again.
-async fn write_report(client: Client, leadership: Arc<Leadership>) -> ControlFlow<i64> {
+async fn write_report(client: Client, leadership: Arc<Leadership>) -> Result<ControlFlow<i64>> {
     println!("leading with fencing token {}", leadership.token());
     tokio::time::sleep(Duration::from_secs(1)).await;
-    match leadership.put(client.key(["reports", "last"]), "all is well").await {
-        Ok(revision) => ControlFlow::Break(revision),
-        Err(error) => {
-            println!("campaigning again: {error}");
-            ControlFlow::Continue(())
-        }
-    }
+    let revision = leadership.put(client.key(["reports", "last"]), "all is well").await?;
+    Ok(ControlFlow::Break(revision))
 }
 
 /// Prints who leads, until the client is closed.

@@ -39,6 +39,27 @@ pub(crate) fn election_campaign(
     })
 }
 
+/// As `election_campaign`, but tries again as `run_as_leader` does. `has_led` says whether this run has led before.
+#[pyfunction]
+pub(crate) fn election_campaign_for_run(
+    py: Python<'_>,
+    client: &Client,
+    key: &str,
+    identity: String,
+    ttl: u64,
+    has_led: bool,
+) -> PyResult<Operation> {
+    let op = "election.campaign";
+    let call = Call::read(op, None).with_key(key.as_bytes());
+    let (key, ttl) = (key.to_owned(), Duration::from_nanos(ttl));
+    catch_errors(py, op, || {
+        let connection = client.connection(op)?.clone();
+        let campaign = |client: CoreClient| async move { client.campaign_for_run(&key, &identity, ttl, has_led).await };
+        client
+            .prepare(call, campaign, |py, leadership| Leadership::new(connection, Arc::new(leadership)).into_py_any(py))
+    })
+}
+
 /// Starts campaigning if there is no other candidate; the result is a `Leadership`, or None.
 #[pyfunction]
 pub(crate) fn election_try_campaign(

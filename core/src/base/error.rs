@@ -8,6 +8,8 @@ use std::error::Error as StdError;
 use std::fmt;
 use std::sync::Arc;
 
+pub(crate) mod outage;
+
 /// The result type of this crate.
 pub type Result<T, E = Error> = std::result::Result<T, E>;
 
@@ -138,6 +140,7 @@ struct Repr {
     detail: Option<String>,
     retryable: bool,
     maybe_applied: bool,
+    is_outage: bool,
     compact_revision: Option<i64>,
     /// For Closed: the id of the client whose closing is the reason. 0 if that is unknown.
     #[cfg(feature = "bridge")]
@@ -158,6 +161,7 @@ impl Error {
             detail,
             retryable,
             maybe_applied: false,
+            is_outage: false,
             compact_revision,
             #[cfg(feature = "bridge")]
             closed_client: 0,

@@ -41,6 +41,11 @@ lock_like_methods! { Leadership, "election", is_leader, resign as "election.resi
         catch_errors(py, op, || Ok(self.0.get(op)?.identity().as_ref().to_owned()))
     }
 
+    /// Whether a result that the leader's work returns now does not count. False in a forked child.
+    fn was_interrupted(&self) -> bool {
+        self.0.get("election.run").is_ok_and(|leadership| leadership.was_interrupted())
+    }
+
     /// Starts waiting until closing no longer waits for the leader's work; the result is None.
     fn wait_for_work(&self, py: Python<'_>) -> PyResult<Operation> {
         let call = Call::read("election.run", None);

@@ -33,6 +33,9 @@ fn make_exception(from_native: &Bound<'_, PyAny>, error: &Error) -> PyResult<Py<
     if let Some(revision) = error.compact_revision() {
         exception.setattr("compact_revision", revision)?;
     }
+    if error.is_outage() {
+        exception.setattr("_is_outage", true)?;
+    }
     Ok(exception.unbind())
 }
 

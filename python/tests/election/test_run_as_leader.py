@@ -1,7 +1,10 @@
 """Work that only the leader does. How a loss cancels it in asyncio is in test_run_as_leader_aio.py."""
 
+import base64
 import threading
 import time
+from concurrent.futures import ThreadPoolExecutor
+from functools import partial
 
 import pytest
 
@@ -9,7 +12,7 @@ from gocore_etcd import AGAIN, ClosedError, DeadlineExceededError, LostError, Pe
 from gocore_etcd._internal.election.run import Backoff
 from gocore_etcd._internal.shared import block_exit
 from support.async_adapter import each_api
-from support.helpers import enable_auth
+from support.helpers import enable_auth, post
 
 TTL = 10
 
@@ -227,6 +230,70 @@ def test_closing_the_client_ends_the_run(client, other_client, election_queue, u
     assert len(failures) == 2
 
 
+@each_api
+@pytest.mark.parametrize("resigns", [False, True])
+def test_a_result_after_close_counts_only_if_the_work_had_resigned(client, resigns):
+    @client.run_as_leader("k", "me", ttl=TTL)
+    def work(leadership):
+        if resigns:
+            leadership.resign()
+        client.close()
+        return "done"
+
+    if resigns:
+        assert work() == "done"
+    else:
+        with pytest.raises(ClosedError):
+            work()
+
+
+@each_api
+@pytest.mark.parametrize("grouped", [False, True])
+def test_work_that_fails_in_an_outage_is_logged_and_runs_again(api, proxied, prefix, caplog, grouped):
+    (_, proxy), runs = proxied, []
+    with api.Client(proxy.endpoint, prefix=prefix) as client:
+
+        @client.run_as_leader("k", "me", ttl=600)
+        def work(leadership):
+            runs.append(leadership.token)
+            if len(runs) == 1:
+                proxy.pause()
+                try:
+                    client.kv.get("k", timeout=0.2)
+                except DeadlineExceededError as error:
+                    raise (ExceptionGroup("tasks", [error]) if grouped else error) from None
+                finally:
+                    proxy.resume()
+            return len(runs)
+
+        assert work() == 2
+    assert ["kv.get" in message for message in caplog.messages if "failed in an outage" in message] == [True]
+
+
+@each_api
+def test_the_timeout_of_a_wait_for_another_program_ends_the_call(client, other_client):
+    with other_client.lock("taken"):
+        for wait in (lambda _: client.kv.wait_for("never", 0.3), lambda _: client.lock("taken", timeout=0.3)):
+            with pytest.raises(DeadlineExceededError):
+                client.run_as_leader("k", "me")(wait)()
+
+
+@each_api
+def test_a_generator_is_refused(client):
+    class Export:
+        def __call__(self, _leadership):
+            yield
+
+    class AsyncExport:
+        async def __call__(self, _leadership):
+            yield
+
+    # The adapter for asyncio wraps functions, but not these.
+    for work in (Export(), partial(Export().__call__), AsyncExport(), partial(AsyncExport().__call__)):
+        with pytest.raises(TypeError, match="must not yield"):
+            client.run_as_leader("k", "me")(work)
+
+
 def test_async_work_is_refused_by_the_blocking_client(client):
     async def work(_leadership):
         pass
@@ -255,6 +322,33 @@ def test_a_group_of_nothing_but_lost_errors_counts_as_one(client, other_client, 
         with pytest.raises(ExceptionGroup) as raised:
             work()
         assert raised.value is group
+
+
+@each_api
+def test_a_refusal_after_it_has_led_is_logged_and_tried_again(api, etcd, caplog, until):
+    def grant(access):
+        token = post(etcd.endpoint, "/v3/auth/authenticate", name="root", password="secret")["token"]
+        first, end = (base64.b64encode(key).decode() for key in (b"/go-core/", b"/go-core0"))
+        permission = {"permType": access, "key": first, "range_end": end}
+        post(etcd.endpoint, "/v3/auth/role/grant", token, name="few", perm=permission)
+
+    enable_auth(etcd.endpoint, "app", "secret", "/go-core/")
+    runs = []
+    with ThreadPoolExecutor() as pool, api.Client(etcd.endpoint, username="app", password="secret") as client:
+
+        @client.run_as_leader("k", "me", ttl=TTL)
+        def work(leadership):
+            runs.append(leadership.token)
+            if len(runs) > 1:
+                return "done"
+            leadership.resign()
+            grant("READ")
+            return AGAIN
+
+        running = pool.submit(work)
+        until(lambda: running.done() or "campaigning failed; trying again" in caplog.text)
+        grant("READWRITE")
+        assert running.result(60) == "done"
 
 
 @each_api

@@ -41,7 +41,7 @@ async fn the_work_of_a_c_program_runs_only_as_leader_and_one_at_a_time() {
 }
 
 #[tokio::test]
-async fn a_run_as_leader_outlasts_a_denial_pauses_between_rounds_and_ends_at_done_after_a_loss() {
+async fn a_run_as_leader_outlasts_a_denial_pauses_between_rounds_and_goes_on_at_done_after_a_loss() {
     const TIMEOUT: Duration = Duration::from_secs(120);
     needs!(Cplusplus);
     let server = Server::with_restricted_user().await;

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use gocore_etcd_core::{Client, ClientConfig, ErrorKind, Leadership, Result};
+use gocore_etcd_core::{Client, ClientConfig, Leadership, Result};
 use gocore_etcd_tests::relay::{self, Action, Interceptor};
 use gocore_etcd_tests::{Mode, Proxy, Server, documents};
 use tokio::sync::watch;
@@ -21,12 +21,8 @@ async fn write_report(client: Client, report: String) -> Result<()> {
     let work = move |leadership: Arc<Leadership>| {
         let (key, report) = (key.clone(), report.clone()); // for each leadership
         async move {
-            match leadership.put(key, report).await {
-                Err(error) if matches!(error.kind(), ErrorKind::Unavailable | ErrorKind::DeadlineExceeded) => {
-                    Ok(ControlFlow::Continue(())) // an outage; its error would end the run
-                }
-                written => written.map(|_| ControlFlow::Break(())),
-            }
+            leadership.put(key, report).await?;
+            Ok(ControlFlow::Break(()))
         }
     };
     client.run_as_leader_fallible("reports", "10.0.0.7:8080", Duration::from_secs(10), work).await

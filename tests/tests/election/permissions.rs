@@ -8,7 +8,7 @@ use gocore_etcd_tests::fixtures::client_of_user;
 use gocore_etcd_tests::{Log, Server};
 use tokio::time::timeout;
 
-use crate::fixtures::{TTL, WAIT_TIMEOUT, next_leader, until_leading};
+use crate::fixtures::{TTL, WAIT_TIMEOUT, next_leader, until_candidates, until_leading};
 
 #[tokio::test]
 async fn a_missing_permission_is_reported_once_and_the_client_continues_when_it_is_granted() {
@@ -40,6 +40,24 @@ async fn a_missing_permission_is_reported_once_and_the_client_continues_when_it_
         leader = next_leader(&mut observation).await;
     }
     assert_eq!(leader.expect("a leader").token, token);
+}
+
+#[tokio::test]
+async fn a_run_that_has_only_waited_in_the_queue_outlasts_a_refusal() {
+    let server = Server::with_restricted_user().await;
+    server.grant_permission(Permission::read_write("/go-core/").with_prefix()).await;
+    let (client, etcd, log) = (client_of_user(&server).await, server.client().await, Log::capture("warn"));
+    let _leader = client.campaign("k", "other", TTL).await.expect("free");
+    let run = client.run_as_leader("k", "me", TTL, async |_| std::ops::ControlFlow::Break(()));
+    let operator = async {
+        until_candidates(&etcd, "k", 2).await;
+        server.grant_permission(Permission::read("/go-core/").with_prefix()).await;
+        let all = etcd_client::DeleteOptions::new().with_prefix();
+        etcd.kv_client().delete("/go-core/elections/", Some(all)).await.expect("delete");
+        log.until(WAIT_TIMEOUT, &["campaigning failed; trying again", "permission denied"]).await;
+        server.grant_permission(Permission::read_write("/go-core/").with_prefix()).await;
+    };
+    tokio::join!(timeout(2 * WAIT_TIMEOUT, run), operator).0.expect("it leads").expect("run");
 }
 
 #[tokio::test]

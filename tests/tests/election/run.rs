@@ -6,6 +6,7 @@ use std::sync::atomic::{AtomicU32, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
+use futures_util::FutureExt;
 use gocore_etcd_core::{Client, ClientConfig, ErrorKind, Leadership};
 use gocore_etcd_tests::fixtures::{is_pending_for_a_while, without_timers};
 use gocore_etcd_tests::{Log, Proxy, Server, eventually};
@@ -232,7 +233,7 @@ async fn work_that_continues_runs_again_without_a_pause() {
 }
 
 #[tokio::test]
-async fn the_value_of_work_counts_after_a_loss_that_has_not_dropped_it() {
+async fn the_value_of_work_does_not_count_after_a_loss_that_has_not_dropped_it() {
     let server = Server::plain().await;
     let (ours, mut rounds) = (client_of(&server).await, 0);
     let delete_leader = || {
@@ -243,8 +244,57 @@ async fn the_value_of_work_counts_after_a_loss_that_has_not_dropped_it() {
     let run = ours.run_as_leader("k", "me", TTL, |_| {
         rounds += 1;
         // It does not await, so it cannot be dropped before it returns.
-        let deleted = std::thread::scope(|scope| scope.spawn(delete_leader).join().expect("no panic"));
-        std::future::ready(ControlFlow::Break((rounds, deleted)))
+        if rounds == 1 {
+            std::thread::scope(|scope| scope.spawn(delete_leader).join().expect("no panic"));
+        }
+        std::future::ready(ControlFlow::Break(rounds))
     });
-    assert_eq!(timeout(WAIT_TIMEOUT, run).await.expect("ends").expect("run"), (1, 1));
+    assert_eq!(timeout(WAIT_TIMEOUT, run).await.expect("ends").expect("run"), 2);
+}
+
+#[tokio::test]
+async fn the_value_of_work_does_not_count_after_closing_has_begun_unless_it_had_resigned() {
+    let server = Server::plain().await;
+    for resigns in [false, true] {
+        let ours = &client_of(&server).await;
+        let run = ours.run_as_leader("k", "me", TTL, |leadership| async move {
+            if resigns {
+                leadership.resign().await.expect("resign");
+            }
+            assert!(ours.close().now_or_never().is_none(), "closing goes on in the background");
+            ControlFlow::Break(())
+        });
+        let ended = timeout(WAIT_TIMEOUT, run).await.expect("ends").map_err(|error| error.kind());
+        assert_eq!(ended, if resigns { Ok(()) } else { Err(ErrorKind::Closed) });
+        ours.close().await.expect("close");
+    }
+}
+
+#[tokio::test]
+async fn work_that_fails_in_an_outage_runs_again_but_not_after_a_later_answer_or_a_wait_for_another_program() {
+    let server = Server::plain().await;
+    let (proxy, log) = (&Proxy::start(server.address()), Log::capture("warn"));
+    let ours = &Client::connect(ClientConfig::new([proxy.endpoint()])).await.expect("connect");
+    let read_in_an_outage = || async {
+        proxy.black_hole();
+        let read = ours.kv().with_timeout(Duration::from_millis(200)).get("/k").await;
+        proxy.end_fault();
+        read
+    };
+    let mut rounds = 0;
+    let run = ours.run_as_leader_fallible("k", "me", 10 * TTL, |_| {
+        rounds += 1;
+        async move {
+            let failure = read_in_an_outage().await.expect_err("no answer");
+            if rounds == 1 {
+                return Err::<ControlFlow<()>, _>(Box::<dyn std::error::Error>::from(failure.to_string()));
+            }
+            ours.kv().get("/k").await?;
+            ours.kv().wait_for("/never", Duration::from_millis(300)).await?;
+            unreachable!("nobody writes that key")
+        }
+    });
+    let error = timeout(2 * WAIT_TIMEOUT, Box::pin(run)).await.expect("ends").expect_err("the wait's");
+    assert!(rounds == 2 && error.to_string().contains("has not appeared"), "{rounds}: {error}");
+    assert_eq!(log.lines(&["failed in an outage", "kv.get"]).len(), 1);
 }

@@ -24,6 +24,7 @@ use std::time::Duration;
 use tokio::sync::{Notify, oneshot};
 
 use super::{KeyValue, KvClient, Op, OpResult, Txn, TxnResult, check_key};
+use crate::base::error::outage::note_outcome;
 use crate::base::error::{Error, ErrorKind, Result};
 use crate::base::sync::locked;
 use crate::base::tasks::Tasks;
@@ -116,7 +117,11 @@ impl GetBatcher {
             false => self.get_with_others(&kv_client, tasks, key).await,
         };
         match response {
-            GetOutcome::Result(result) => result,
+            GetOutcome::Result(result) => {
+                // Another task has sent the request.
+                note_outcome(result.as_ref().err());
+                result
+            }
             GetOutcome::SendSeparately(key) => {
                 let _request = Request::begin(self);
                 // Boxed, or each combined get would allocate and copy the large future of a request too.

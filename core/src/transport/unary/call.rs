@@ -7,10 +7,15 @@ use tracing::Instrument;
 
 use super::retry::{Call, Outcome};
 use super::retry_policy::RetryPolicy;
-use crate::base::error::{ErrorKind, Result, printable};
+use crate::base::error::outage::note_outcome;
+use crate::base::error::{Error, ErrorKind, Result, printable};
 use crate::base::time::SuspendAwareInstant;
 use crate::transport::handle::Transport;
 use crate::transport::wire::{Method, Request};
+
+fn is_unanswered(error: &Error) -> bool {
+    matches!(error.kind(), ErrorKind::Unavailable | ErrorKind::DeadlineExceeded)
+}
 
 impl Transport {
     /// Sends one request. Retries it, also at other endpoints, as `call` allows.
@@ -30,13 +35,14 @@ impl Transport {
             true => self.send_and_decode(&call, request).await,
             false => Box::pin(self.send_and_decode(&call, request)).instrument(span).await,
         };
-        let response = response.map_err(|error| self.with_known_cause(error));
+        let response = response.map_err(|error| match self.with_known_cause(error) {
+            error if is_unanswered(&error) && error.is_retryable() => error.caused_by_outage(),
+            error => error,
+        });
+        note_outcome(response.as_ref().err());
         let now = SuspendAwareInstant::now();
         self.monitor().metrics().record_request(call.op, now.duration_since(started), &response);
-        if !response
-            .as_ref()
-            .is_err_and(|error| matches!(error.kind(), ErrorKind::Unavailable | ErrorKind::DeadlineExceeded))
-        {
+        if !response.as_ref().is_err_and(is_unanswered) {
             self.monitor().last_answer_times().request_answered(now);
         }
         if let Err(error) = &response {

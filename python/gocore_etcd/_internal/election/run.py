@@ -2,19 +2,28 @@
 
 from __future__ import annotations
 
+import inspect
 import logging
 import random
-from typing import Final
+from typing import TYPE_CHECKING, Final, TypeVar
 
-from gocore_etcd._errors import EtcdError, LostError
+from gocore_etcd._election import AGAIN, Again
+from gocore_etcd._errors import ClosedError, EtcdError, LostError, WrongContextError
 from gocore_etcd._internal.shared.log import emit
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
+
+    from gocore_etcd._internal.election.calls import LeadershipBase
+
+T = TypeVar("T")
 
 _MIN_PAUSE: Final = 0.05
 _MAX_PAUSE: Final = 2.0
 
 
 class Backoff:
-    """The pauses between runs of the leader's work, and between attempts to campaign or to resign.
+    """The pauses between runs of the leader's work, and between attempts to resign.
 
     Without them, work that ends at once would win and resign all the time. After a short run, the pause is twice as
     long as the one before. After a long run there is none.
@@ -32,19 +41,54 @@ class Backoff:
         return min(pause * random.uniform(0.9, 1.1), _MAX_PAUSE)  # noqa: S311
 
 
-def should_retry(failure: EtcdError) -> bool:
-    """Return whether a campaign or a release should be tried again: etcd is unavailable, or the lease was lost."""
-    if not failure.retryable and not isinstance(failure, LostError):
+def refuse_generator(work: Callable[..., object]) -> None:
+    """Raise TypeError for a generator function, or an object that is called as one."""
+    for function in (work, type(work).__call__):
+        if inspect.isgeneratorfunction(function) or inspect.isasyncgenfunction(function):
+            raise TypeError("the work of a leader must not yield: a generator would run after the call has resigned")
+
+
+def result_or_again(leadership: LeadershipBase, value: T) -> T | Again:
+    """Return what the work has just returned, or ``AGAIN`` if that came after a loss or after ``close``."""
+    return AGAIN if leadership._native.was_interrupted() else value  # noqa: SLF001
+
+
+def report_outage(leadership: LeadershipBase, error: BaseException) -> bool:
+    """Return whether the work has raised nothing but errors of an outage, and log them if so."""
+    errors = _ungrouped(error)
+    if not all(map(_is_outage, errors)):
         return False
-    emit(logging.DEBUG, "trying again after a failure: %s", failure)
+    emit(
+        logging.WARNING,
+        "the work of the leader of %s failed in an outage, and will run again: %s",
+        leadership.key,
+        errors[0],
+    )
     return True
 
 
 def is_only_loss(error: BaseException) -> bool:
-    """Return whether the work has raised a LostError, or a group of nothing else, as a ``TaskGroup`` does."""
+    """Return whether the work has raised nothing but LostError and errors of an outage."""
+    return all(isinstance(each, LostError) or _is_outage(each) for each in _ungrouped(error))
+
+
+def _is_outage(error: BaseException) -> bool:
+    return isinstance(error, EtcdError) and error._is_outage  # noqa: SLF001
+
+
+def _ungrouped(error: BaseException) -> list[BaseException]:
+    """Return the exceptions in a group, as a ``TaskGroup`` raises it, or else the exception itself."""
     if isinstance(error, BaseExceptionGroup):
-        return all(map(is_only_loss, error.exceptions))
-    return isinstance(error, LostError)
+        return [each for member in error.exceptions for each in _ungrouped(member)]
+    return [error]
+
+
+def should_retry(failure: EtcdError) -> bool:
+    """Return whether a release should be tried again: unless the client is closed, or this is a forked child."""
+    if isinstance(failure, ClosedError | WrongContextError):
+        return False
+    emit(logging.DEBUG, "trying again after a failure: %s", failure)
+    return True
 
 
 def was_lost(failure: EtcdError) -> bool:

@@ -1,4 +1,4 @@
-// The three rules of run_as_leader in which C and C++ differ from other languages, see election.hpp.
+// When run_as_leader campaigns again, see election.hpp.
 // The arguments are the endpoint, and a user with a password. The user gets its permission after the event "denied".
 #include "check.hpp"
 
@@ -38,19 +38,22 @@ static void test_work_that_asks_to_run_again_pauses(const etcd::Client &client)
     CHECK(starts.nth(4) - starts.nth(0) >= 600ms);
 }
 
-static void test_done_after_a_loss_ends_the_run(const etcd::Client &client)
+static void test_done_after_a_loss_does_not_count(const etcd::Client &client)
 {
     Counter runs, ended;
     std::shared_ptr<Counter> counts_when_freed(&ended, [](Counter *counter) { counter->add(); });
     auto work = [&, owned = std::move(counts_when_freed)](const etcd::Leadership &leadership) {
         runs.add();
-        client.kv().remove(etcd::Range::prefix(std::string(leadership.key()) + "/"));
-        CHECK(leadership.wait_lost(60s));
+        if (runs.count() < 3)
+            client.kv().remove(etcd::Range::prefix(std::string(leadership.key()) + "/"));
+        // The second loss is found only by resigning.
+        if (runs.count() == 1)
+            CHECK(leadership.wait_lost(60s));
         return etcd::Run::done;
     };
     const auto run = client.run_as_leader("lost", "me", {}, std::move(work), ignore_stop);
     ended.wait_until(1);
-    CHECK(runs.count() == 1);
+    CHECK(runs.count() == 3);
 }
 
 int main(int, char **argv)
@@ -61,5 +64,5 @@ int main(int, char **argv)
     const auto client = etcd::Client::connect(config);
     test_a_denial_is_logged_and_retried(client);
     test_work_that_asks_to_run_again_pauses(client);
-    test_done_after_a_loss_ends_the_run(client);
+    test_done_after_a_loss_does_not_count(client);
 }

@@ -23,6 +23,11 @@ impl Owner {
         async move { running_work.ended(|owner| owner == id).await }
     }
 
+    /// Whether work under it had a reason to stop early: it was lost, or the client closes before it was released.
+    pub(crate) fn was_interrupted(&self) -> bool {
+        self.is_held() && self.contenders.tasks.is_closing() || self.loss_reason().is_some()
+    }
+
     /// As [`Owner::check_held`], but also passes while closing waits for work that has not seen that it must stop.
     pub(crate) fn check_may_finish(&self, op: &'static str) -> Result<()> {
         let is_awaited = || self.contenders.running_work().is_uninterrupted(self.id());

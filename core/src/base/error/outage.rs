@@ -1,0 +1,40 @@
+//! Tells the errors of an outage from the others, for `run_as_leader`.
+//!
+//! The kind does not: a wait for another program also ends with DeadlineExceeded. And the work of a leader may convert
+//! an error to a type of its own, so its task also remembers how its last call has ended.
+
+use std::cell::Cell;
+
+use super::Error;
+
+tokio::task_local! {
+    static LAST_OUTAGE: Cell<Option<Error>>;
+}
+
+impl Error {
+    /// Marks an error whose cause is that etcd has not answered, has no leader or has timed out.
+    pub(crate) fn caused_by_outage(mut self) -> Self {
+        self.0.is_outage = true;
+        note_outcome(Some(&self));
+        self
+    }
+
+    /// Whether an outage of etcd has caused it, so that the work of a leader that fails with it runs again.
+    #[doc(hidden)]
+    pub fn is_outage(&self) -> bool {
+        self.0.is_outage
+    }
+}
+
+/// Records how a call of the current task has ended, for [`with_last_outage`].
+pub(crate) fn note_outcome(error: Option<&Error>) {
+    // Fails outside the work of a leader, where nobody asks.
+    let _ = LAST_OUTAGE.try_with(|last| last.set(error.filter(|error| error.is_outage()).cloned()));
+}
+
+/// Runs `work`. Also returns the error of its last call, if that has failed because of an outage.
+pub(crate) fn with_last_outage<T>(work: impl Future<Output = T>) -> impl Future<Output = (T, Option<Error>)> {
+    // Boxed before it becomes part of other futures, which would copy it.
+    let work = Box::pin(work);
+    LAST_OUTAGE.scope(Cell::new(None), async { (work.await, LAST_OUTAGE.with(Cell::take)) })
+}
