@@ -6,8 +6,9 @@ use std::process::Command;
 use std::time::Duration;
 use std::{env, fs, thread};
 
-use gocore_etcd_core::{Client, ClientConfig, TlsConfig};
+use gocore_etcd_core::{Client, ClientConfig, Range, TlsConfig};
 use gocore_etcd_tests::balancer::round_robin;
+use gocore_etcd_tests::fixtures::client_of;
 use gocore_etcd_tests::needs::{Need, OWN_MOUNTS};
 use gocore_etcd_tests::{Cluster, Log, Pki, Proxy, Server, ServerOptions, eventually};
 use tempfile::NamedTempFile;
@@ -100,6 +101,81 @@ async fn each_address_has_its_own_health_and_the_name_is_looked_up_again_after_f
     members[0].end_fault();
     members[1..].iter().for_each(Proxy::reset_and_refuse_connections);
     until_states(&client, &[("127.0.0.11", "healthy")]).await;
+}
+
+/// Ends the connections to `127.0.0.11`, and lets `stranger` answer there.
+async fn take_over_first_address(name: &str, listeners: &mut [JoinSet<()>], stranger: &Server) {
+    listeners[0].shutdown().await;
+    let port = name.rsplit(':').next().and_then(|port| port.parse().ok()).expect("a port");
+    listeners[0] = round_robin(([127, 0, 0, 11], port).into(), vec![stranger.address()]).await.1;
+}
+
+async fn owner(client: &Client) -> Option<Vec<u8>> {
+    Some(client.kv().with_timeout(Duration::from_secs(1)).get("/owner").await.ok()??.value)
+}
+
+#[tokio::test]
+async fn another_cluster_at_an_address_that_the_name_has_lost_is_not_adopted() {
+    if !has_own_hosts() {
+        return;
+    }
+    let (ours, stranger) = (Server::plain().await, Server::plain().await);
+    client_of(&ours).await.kv().put("/owner", "ours").await.expect("put");
+    client_of(&stranger).await.kv().put("/owner", "stranger").await.expect("put");
+    let (name, mut listeners) = forward_to_members(&[ours.address(); 2]).await;
+    resolve_to(&[11]);
+    let client = connect_with(ClientConfig::new([&name])).await;
+
+    // A stopped container has no name.
+    resolve_to(&[]);
+    take_over_first_address(&name, &mut listeners, &stranger).await;
+    // Six reports within more than a second replace a cluster.
+    for _ in 0..4 {
+        assert_eq!(owner(&client).await, None);
+    }
+    resolve_to(&[12]);
+    assert_eq!(eventually(WAIT_TIMEOUT, "it follows the name", async || owner(&client).await).await, b"ours");
+}
+
+#[tokio::test]
+async fn a_client_and_its_views_return_from_a_stranger_with_the_same_cluster_id() {
+    if !has_own_hosts() {
+        return;
+    }
+    let (mut ours, mut stranger) = (Server::plain().await, Server::plain().await);
+    stranger.restore(ours.back_up());
+    tokio::join!(ours.restart(), stranger.restart());
+    // The stranger has no key that a view could remember, and neither store is behind the other.
+    let (at_ours, at_stranger) = (client_of(&ours).await, client_of(&stranger).await);
+    at_ours.kv().put("/w/ours", "").await.expect("put");
+    at_ours.kv().put("/owner", "ours").await.expect("put");
+    at_stranger.kv().put("/other", "").await.expect("put");
+    at_stranger.kv().put("/owner", "stranger").await.expect("put");
+    let (name, mut listeners) = forward_to_members(&[ours.address(); 2]).await;
+    resolve_to(&[11]);
+    let client = connect_with(ClientConfig::new([&name])).await;
+
+    take_over_first_address(&name, &mut listeners, &stranger).await;
+    assert_eq!(eventually(WAIT_TIMEOUT, "it reconnects", async || owner(&client).await).await, b"stranger");
+    let view = client.kv().view(Range::prefix("/w/")).expect("view");
+    eventually(WAIT_TIMEOUT, "it watches", async || (stranger.metrics().await.watchers() == 1).then_some(())).await;
+    resolve_to(&[12]);
+    eventually(6 * WAIT_TIMEOUT, "the view shows our etcd", async || view.get("/w/ours")).await;
+    until_states(&client, &[("127.0.0.12", "healthy")]).await;
+}
+
+#[tokio::test]
+async fn a_new_cluster_at_an_address_that_the_name_still_has_is_adopted() {
+    if !has_own_hosts() {
+        return;
+    }
+    let (old, new) = (Server::plain().await, Server::plain().await);
+    client_of(&new).await.kv().put("/owner", "new").await.expect("put");
+    let (name, mut listeners) = forward_to_members(&[old.address()]).await;
+    resolve_to(&[11]);
+    let client = connect_with(ClientConfig::new([&name])).await;
+    take_over_first_address(&name, &mut listeners, &new).await;
+    assert_eq!(eventually(3 * WAIT_TIMEOUT, "it switches", async || owner(&client).await).await, b"new");
 }
 
 #[tokio::test]

@@ -283,7 +283,10 @@ pub(in crate::transport) async fn read(
     token: Option<&HeaderValue>,
     serializable: bool,
 ) -> Result<PbResponseHeader, Status> {
-    let request = RangeRequest { key: key.to_vec(), serializable, keys_only: true, ..Default::default() };
-    let response = connection.call(token, &request, MAX_RESPONSE_BYTES).await?;
+    let response = connection.call(token, &request(key, serializable), MAX_RESPONSE_BYTES).await?;
     Ok(cluster_id::header_of(&response))
+}
+
+pub(super) fn request(key: &[u8], serializable: bool) -> RangeRequest {
+    RangeRequest { key: key.to_vec(), serializable, keys_only: true, ..Default::default() }
 }

@@ -31,6 +31,8 @@ pub(in crate::transport) struct SharedState {
     health: Mutex<Health>,
     /// When the first endpoint became healthy, or the last one ceased to be; in seconds since 1970.
     connected_since: AtomicU64,
+    /// How often a host name has lost its only address, at which another etcd may have answered meanwhile.
+    pub(in crate::transport) doubtful_addresses_left: AtomicU64,
     pub(in crate::transport) monitor: Monitor,
     /// Incremented after each probe.
     pub(in crate::transport) finished_probes: watch::Sender<u64>,
@@ -50,6 +52,7 @@ impl SharedState {
             term: watch::Sender::new(0),
             health: Mutex::default(),
             connected_since: AtomicU64::new(unix_seconds()),
+            doubtful_addresses_left: AtomicU64::new(0),
             monitor: Monitor::default(),
             finished_probes: watch::Sender::new(0),
             refused_raw_token: watch::Sender::new(None),

@@ -47,6 +47,8 @@ struct Voter {
     reports: u32,
     /// When it was last found that no etcd answers at the address.
     failed: Option<SuspendAwareInstant>,
+    /// Whether its host name may have lost the address, so that another cluster there may be a stranger.
+    is_unlisted: bool,
 }
 
 impl Voter {
@@ -58,7 +60,7 @@ impl Voter {
     /// The vote, if the address has reported it for long enough and often enough to replace our cluster.
     fn stable_vote(&self) -> Option<u64> {
         let has_lasted = self.reported.is_some_and(|(first, last)| first.plus(REPLACEMENT_DELAY) <= last);
-        self.vote().filter(|_| has_lasted && self.reports >= REPLACEMENT_REPORTS)
+        self.vote().filter(|_| has_lasted && self.reports >= REPLACEMENT_REPORTS && !self.is_unlisted)
     }
 }
 
@@ -85,6 +87,16 @@ impl ClusterVote {
     /// The last id that an endpoint reported.
     pub(in crate::transport) fn reported_by(&self, endpoint: u32) -> Option<u64> {
         self.voters.get(&endpoint)?.id.filter(|id| *id != UNKNOWN_CLUSTER)
+    }
+
+    /// Whether any cluster has answered at `endpoint` since its last failure.
+    pub(in crate::transport) fn is_answering(&self, endpoint: u32) -> bool {
+        self.voters.get(&endpoint).is_some_and(|voter| voter.reported.is_some())
+    }
+
+    /// Records whether a lookup has listed the address since it answers again. If not, it cannot replace our cluster.
+    pub(in crate::transport) fn set_listed(&mut self, endpoint: u32, is_listed: bool) {
+        self.voters.entry(endpoint).and_modify(|voter| voter.is_unlisted = !is_listed);
     }
 
     pub(in crate::transport) fn add(&mut self, endpoint: u32) {

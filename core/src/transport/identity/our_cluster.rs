@@ -81,6 +81,11 @@ impl OurCluster {
         locked(&self.state).vote.reported_by(address_id)
     }
 
+    /// Whether any cluster answers at an address.
+    pub(in crate::transport) fn is_answering(&self, address_id: u32) -> bool {
+        locked(&self.state).vote.is_answering(address_id)
+    }
+
     /// Applies `report` to the vote, and wakes the connections that wait for a decision.
     pub(in crate::transport) fn update_vote(&self, report: impl FnOnce(&mut ClusterVote)) {
         report(&mut locked(&self.state).vote);

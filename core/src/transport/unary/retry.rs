@@ -31,7 +31,7 @@ use crate::transport::endpoints::health::EndpointId;
 use crate::transport::error_class;
 use crate::transport::handle::Transport;
 use crate::transport::http2::grpc;
-use crate::transport::routing::router;
+use crate::transport::routing::router::{self, LeaderNeed};
 use crate::transport::token::TokenVersion;
 use crate::transport::wire::{Method, Request};
 
@@ -111,6 +111,11 @@ impl Transport {
     ) -> Outcome {
         let mut state = RetryState::new(self, call, method, message, policy);
         let needs_leader = !call.kind.is_read() && !method.is_raw;
+        let leader = match call.kind {
+            _ if !needs_leader => LeaderNeed::None,
+            CallKind::Write => LeaderNeed::Alive,
+            _ => LeaderNeed::Known,
+        };
         loop {
             while state.is_attempt_due() {
                 if call.kind == CallKind::Write && self.0.router.shared.health().holds_back_writes() {
@@ -120,7 +125,7 @@ impl Transport {
                 if let Break(outcome) = state.check_deadline() {
                     return outcome;
                 }
-                state.start_attempt(|attempt| router::send_unary(&self.0.router, method, needs_leader, attempt));
+                state.start_attempt(|attempt| router::send_unary(&self.0.router, method, leader, attempt));
             }
             let wait = state.time_to_wait();
             // None until the request has been silent. With None, the arm for a new leader never completes.
