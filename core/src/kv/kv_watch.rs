@@ -189,7 +189,7 @@ impl KvWatch {
     /// PermissionDenied, Unauthenticated and similar errors mean that etcd does not let the user read the range, also
     /// if the user loses the permission later. Each of them is returned once. When the range can be read again,
     /// the watch continues where it was. (If the server refused the user's password, the next
-    /// attempt follows after up to 30 s.)
+    /// attempt follows after up to 30 s.) ResourceExhausted, also once, means that the range is too large for a request.
     ///
     /// # Cancel safety
     /// Safe: an update is removed only when it is returned.
@@ -235,7 +235,8 @@ impl Kv {
     /// `docs/errors.md`.
     ///
     /// The first watch of a client opens a stream, which later watches share. A snapshot is at most one request per
-    /// 1,000 keys. Resuming at a member that lags, or after a refusal, is one request.
+    /// 1,000 keys. Resuming at a member that lags, or after a refusal, is one request. A lost stream costs the client
+    /// one read, which shows whether etcd was restored.
     ///
     /// Through etcd's gRPC proxy, the watch asks for a slightly larger range, so that the proxy does not merge it with
     /// other watches and skip changes. If the range has no end, or the user may read no key after it, the watch asks for a

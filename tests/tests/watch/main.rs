@@ -6,6 +6,7 @@ mod filters;
 mod grpc_proxy;
 mod lossless;
 mod options;
+mod paused;
 mod restored;
 mod resume;
 mod silent;
@@ -16,7 +17,7 @@ use std::time::Duration;
 
 use etcd_client::Permission;
 use futures_util::future::join_all;
-use gocore_etcd_core::{Change, Client, ErrorKind, KvWatch, Op, Range, Txn, WatchUpdate};
+use gocore_etcd_core::{Change, Client, ErrorKind, KvWatch, Op, Range, Txn, WatchOptions, WatchUpdate};
 use gocore_etcd_tests::fixtures::{client, client_of, client_of_user, poll_repeatedly, without_timers};
 use gocore_etcd_tests::{Proxy, Server, eventually};
 use tokio::time::timeout;
@@ -271,4 +272,25 @@ async fn closing_ends_a_watch_and_bad_ranges_are_refused() {
     client.close().await.expect("close");
     assert_eq!(timeout(WAIT_TIMEOUT, waiting).await.expect("ended").expect("no panic").kind(), ErrorKind::Closed);
     assert_eq!(client.kv().watch("k").expect_err("closed").kind(), ErrorKind::Closed);
+}
+
+/// etcd ends the whole stream for such a request.
+#[tokio::test]
+async fn a_watch_that_is_too_large_for_etcd_fails_once_and_the_others_continue() {
+    let server = Server::plain().await;
+    let client = client_of(&server).await;
+    let from_start = |key: String| client.kv().watch_with(key, WatchOptions::new().start_revision(1)).expect("watch");
+    // The first time it opens the stream, and the second time it joins one that has another watch.
+    let mut other = from_start("/flag".to_owned());
+    for _ in 0..2 {
+        let mut large = from_start("x".repeat(3_000_000));
+        let error = timeout(WAIT_TIMEOUT, large.next()).await.expect("in time").expect_err("too large");
+        assert_eq!((error.kind(), error.is_retryable()), (ErrorKind::ResourceExhausted, false), "{error}");
+        assert!(error.to_string().contains("--max-request-bytes"), "{error}");
+        let put = client.kv().put("/flag", "on").await.expect("put");
+        assert!(matches!(next(&mut other).await, WatchUpdate::Changes { revision, .. } if revision == put));
+        let streams = server.metrics().await.requests_of("Watch");
+        assert!(timeout(Duration::from_millis(300), large.next()).await.is_err(), "reported once");
+        assert_eq!(server.metrics().await.requests_of("Watch"), streams, "it is not sent again");
+    }
 }

@@ -1,7 +1,8 @@
 //! After the cluster was restored or replaced, old revisions are invalid, so a watch starts again with a snapshot.
 
-use gocore_etcd_core::{Client, KvWatch, Range, WatchUpdate};
+use gocore_etcd_core::{Client, ErrorKind, KvWatch, Op, Range, Txn, WatchOptions, WatchUpdate};
 use gocore_etcd_tests::{Proxy, Server, eventually};
+use tokio::time::timeout;
 
 use crate::{Replica, WAIT_TIMEOUT, client, client_of, next};
 
@@ -88,4 +89,44 @@ async fn a_watch_that_has_only_its_first_snapshot_notices_lower_revisions() {
     proxy.end_fault();
     replica.apply_until_key_exists(&mut watch, "/w/end").await;
     replica.assert_matches_etcd(&writing, "/w/").await;
+}
+
+/// The store is back at its revision and raft term, and only a snapshot has shown a put.
+#[tokio::test]
+async fn all_watches_of_a_client_notice_a_restore_that_has_undone_the_put_in_a_snapshot() {
+    let mut server = Server::plain().await;
+    let proxy = Proxy::start(server.address());
+    let (watching, writing) = (client([proxy.endpoint()]).await, client_of(&server).await);
+    put(&writing, "/deleted/k").await;
+    let backup = server.back_up();
+    server.restart().await;
+    let undone = put(&writing, "/undone/k").await;
+    let seen = writing.kv().commit(Txn::new().then(Op::delete("/deleted/k"))).await.expect("delete").revision;
+    let views = ["/undone/", "/deleted/"].map(|prefix| watching.kv().view(Range::prefix(prefix)).expect("view"));
+    let every_change = WatchOptions::new().start_revision(seen + 1).lossless(true);
+    let mut lossless = watching.kv().watch_with("/log", every_change).expect("watch");
+    views[0].wait_synced(1).await.expect("synced");
+    eventually(WAIT_TIMEOUT, "all watch", async || (server.metrics().await.watchers() == 3).then_some(())).await;
+
+    proxy.reset_and_refuse_connections();
+    server.restore(backup);
+    server.restart().await;
+    while put(&writing, "/noise").await < undone + 5 {}
+    server.restart().await;
+    proxy.end_fault();
+    let are_right = async || (views.each_ref().map(|view| view.len()) == [0, 1]).then_some(());
+    eventually(WAIT_TIMEOUT, "the views show the backup", are_right).await;
+    let ended = loop {
+        if let Err(error) = timeout(WAIT_TIMEOUT, lossless.next()).await.expect("in time") {
+            break error;
+        }
+    };
+    assert_eq!(ended.kind(), ErrorKind::Compacted, "{ended}");
+
+    // The restore is not found again at the next outage.
+    let (mut watch, mut replica, _) = watch_after_five_changes(&watching, &writing).await;
+    proxy.drop_connections();
+    put(&writing, "/w/end").await;
+    replica.apply_until_key_exists(&mut watch, "/w/end").await;
+    assert_eq!(replica.snapshots, 1);
 }

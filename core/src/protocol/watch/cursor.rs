@@ -1,7 +1,6 @@
 //! The position of a watch: what it has seen, what a response of the server means, and where to resume. No I/O.
 
-use std::hash::{DefaultHasher, Hash, Hasher};
-
+use super::seen_puts::digest_of;
 use super::{Change, ResyncCause};
 use crate::protocol::kv_client::StoreRevision;
 use crate::transport::ServerFeatures;
@@ -114,9 +113,7 @@ pub(super) struct Cursor {
 /// None for a delete, which old servers do not repeat if its revision is compacted.
 fn digest_of_put(change: &Change) -> Option<u64> {
     let Change::Put { kv, .. } = change else { return None };
-    let mut hasher = DefaultHasher::new();
-    (&kv.key, &kv.value, kv.create_revision, kv.mod_revision, kv.version).hash(&mut hasher);
-    Some(hasher.finish())
+    Some(digest_of(kv))
 }
 
 impl Cursor {
@@ -166,6 +163,11 @@ impl Cursor {
     pub(super) fn start_revision(&self) -> Option<i64> {
         let start = (self.quiet_from - i64::from(self.starts_early)).max(1);
         self.known_before_start.is_none().then_some(self.waits_from.unwrap_or(start))
+    }
+
+    /// After [`Step::Deliver`] with changes: the digest of their last put, if that is at their last revision.
+    pub(super) fn last_put(&self) -> Option<u64> {
+        self.last_put
     }
 
     /// Records that the start revision was read so long ago that every member has reached it, unless the store was

@@ -35,6 +35,8 @@ pub(super) enum Interruption {
     Failed(Cursor, Attempt<StoreRevision>),
     /// The next changes are gone. A new watch can start at the revision.
     Gone(ResyncCause, i64),
+    /// etcd cannot accept the request for this watch, so it has ended. The consumer takes the error.
+    TooLarge(Option<Error>),
 }
 
 /// The error with which a lossless watch ends.

@@ -59,7 +59,9 @@ fn a_long_pause_of_the_task_counts_until_etcd_answers() {
     assert_eq!((age(&state, 26), age(&state, 27)), (0, 7));
     last_poll.record(at(32));
     assert_eq!(age(&state, 33), 13, "running again is not enough");
-    last_poll.end_pause(at(33));
+    last_poll.record_answer(at(20), at(33));
+    assert_eq!(age(&state, 33), 13, "nor is the answer to an earlier request");
+    last_poll.record_answer(at(32), at(33));
     assert_eq!(age(&state, 33), 0);
 }
 

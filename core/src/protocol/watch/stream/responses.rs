@@ -4,6 +4,8 @@ use super::Task;
 use super::requests::{Request, Requests};
 use super::watch_ids::WatchIds;
 use crate::base::error::{Error, ErrorKind, Result};
+use crate::base::time::Deadline;
+use crate::protocol::watch::Watches;
 use crate::protocol::watch::cursor::Message;
 use crate::transport::TokenVersion;
 use crate::transport::wire::WatchResponse;
@@ -40,9 +42,9 @@ impl Task {
             // current token shows whether it was that.
             return Err(Error::new(ErrorKind::Unavailable, "watch").with_detail(response.cancel_reason));
         }
-        self.failures = 0;
         if std::mem::take(&mut self.is_down) {
             tracing::info!(watches = self.watches.len(), "watches resumed");
+            self.owner().iter().for_each(Watches::check_store);
         }
         if let Some(id) = id {
             self.warned_of_unanswered_creations &= !response.created;
@@ -65,6 +67,9 @@ impl Task {
             if let Some(watch) = self.watches.get_mut(&id) {
                 requests.follow_up(id, watch.handle_refusal(&reason));
             }
+        }
+        if self.next_creation_deadline(requests) == Deadline::NEVER {
+            self.failures = 0;
         }
         Ok(())
     }
