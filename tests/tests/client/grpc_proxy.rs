@@ -2,10 +2,12 @@
 
 use std::time::Duration;
 
+use bytes::Bytes;
 use gocore_etcd_core::{
     Change, ClientConfig, Descriptor, Document, ErrorKind, KvWatch, Range, ServiceEventKind, WatchOptions, WatchUpdate,
 };
 use gocore_etcd_tests::fixtures::client;
+use gocore_etcd_tests::relay::{self, Action, Interceptor};
 use gocore_etcd_tests::{Auth, GrpcProxy, Log, Server, ServerOptions, eventually, repeat_if_stalled};
 use tokio::time::{sleep, timeout};
 
@@ -238,6 +240,38 @@ async fn many_leases_stay_alive() {
         // A fixed sleep, because the test expects that nothing happens.
         sleep(2 * TTL).await;
         assert_eq!(leases.iter().filter(|lease| !lease.is_alive()).count(), 0);
+    })
+    .await;
+}
+
+/// Says that each lease has less than a second left, as etcd does if the proxy answers renewals with old responses.
+#[derive(Clone)]
+struct NoTimeLeft;
+
+impl Interceptor for NoTimeLeft {
+    fn on_request(&self, method: &str, _: &Bytes) -> Action {
+        if method == "LeaseTimeToLive" { Action::Respond(Bytes::from_static(&[0; 5])) } else { Action::Forward }
+    }
+}
+
+#[tokio::test]
+async fn a_lock_lasts_only_as_long_as_etcd_confirms_and_a_registration_asks_for_nothing() {
+    const TTL: Duration = Duration::from_secs(5);
+    repeat_if_stalled(async |stalls| {
+        let server = Server::plain().await;
+        let proxy = GrpcProxy::start(&server).await;
+        stalls.watch(&server);
+        let registering = client([proxy.endpoint()]).await;
+        let _instance = registering.register(Descriptor::new("api", "1", "a:1"), TTL).await.expect("register");
+        let misled = client([relay::start(proxy.address(), NoTimeLeft).await.to_string()]).await;
+        let unconfirmed = misled.lock("unconfirmed", TTL).await.expect("lock");
+        eventually(2 * TTL, "the lock is lost", async || (!unconfirmed.is_held()).then_some(())).await;
+        assert_eq!(server.metrics().await.requests_of("LeaseTimeToLive"), 0);
+
+        let confirmed = registering.lock("confirmed", TTL).await.expect("lock");
+        let has_asked = async || (server.metrics().await.requests_of("LeaseTimeToLive") >= 5).then_some(());
+        eventually(4 * TTL, "it is renewed for longer than its TTL", has_asked).await;
+        assert!(confirmed.is_held());
     })
     .await;
 }

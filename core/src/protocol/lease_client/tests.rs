@@ -110,3 +110,15 @@ async fn a_loss_wakes_all_waiters_and_keeps_the_first_reason() {
     }
     assert_eq!((lease.is_held(), lease.why_ended()), (false, Some(LeaseEnd::Released)));
 }
+
+#[test]
+fn a_confirmation_holds_a_lease_only_for_as_long_as_etcd_keeps_it() {
+    let now = SuspendAwareInstant::now();
+    let lease = Lease::new(1, Ttl(10), now, LeasePurpose::LockSession);
+    let (first_deadline, sent) = (lease.held_until(), now.plus(8 * SECOND));
+    assert!(!lease.record_confirmation(now.plus(9 * SECOND), sent, sent));
+    assert_eq!(lease.held_until(), first_deadline);
+    assert!(lease.record_confirmation(now.plus(12 * SECOND), sent, sent));
+    assert_eq!(lease.held_until(), first_deadline.plus(2 * SECOND));
+    assert_eq!(lease.overdue_at(), lease.held_until(), "the timer for the loss is not late");
+}
