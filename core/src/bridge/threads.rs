@@ -10,7 +10,7 @@ use std::time::{Duration, Instant};
 use std::{io, mem, thread};
 
 use super::per_process::PerProcess;
-use super::signal_mask::{BlockedSignals, allow_signals};
+use super::signal_mask::{BlockedSignals, allow_signals, mark_library_thread};
 use crate::base::sync::locked;
 
 /// The stack size of the library's threads. It equals that of a typical main thread, because callbacks run on them.
@@ -39,6 +39,7 @@ pub fn spawn_thread_without_signals(name: &str, work: impl FnOnce() + Send + 'st
     let mut threads = locked(THREADS.get());
     let thread = thread::Builder::new().name(name.to_owned()).stack_size(STACK_SIZE).spawn(|| {
         let _end = EndOfWork;
+        mark_library_thread();
         work();
     })?;
     threads.running.push(thread);

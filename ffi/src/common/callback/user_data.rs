@@ -4,7 +4,7 @@ use std::ffi::c_void;
 use std::ptr;
 
 use gocore_etcd_core::Result;
-use gocore_etcd_core::bridge::{ForkGeneration, allow_signals};
+use gocore_etcd_core::bridge::{CallbackSignalMask, ForkGeneration};
 
 use crate::common::error::gocore_etcd_error;
 use crate::common::subscription::gocore_etcd_user_free;
@@ -15,6 +15,7 @@ pub(crate) struct UserData {
     free: gocore_etcd_user_free,
     /// Identifies the process that created it, to detect a fork.
     created_in: ForkGeneration,
+    signal_mask: CallbackSignalMask,
 }
 
 // SAFETY: the C API's contract allows using `user_data` on the library's threads. The library only passes it on.
@@ -23,8 +24,9 @@ unsafe impl Send for UserData {}
 unsafe impl Sync for UserData {}
 
 impl UserData {
+    /// Must be called on the thread that passes the callback in, whose signal mask it keeps.
     pub(crate) fn new(data: *mut c_void, free: gocore_etcd_user_free) -> Self {
-        Self { data, free, created_in: ForkGeneration::current() }
+        Self { data, free, created_in: ForkGeneration::current(), signal_mask: CallbackSignalMask::of_this_thread() }
     }
 
     /// Whether there is neither data to pass on nor a function to free it.
@@ -37,7 +39,7 @@ impl UserData {
     /// `function` must do nothing else: create its arguments before, and drop them after. Even freeing memory can take
     /// a lock that the runtime needs, and a signal handler must not run then.
     pub(crate) fn call<T>(&self, function: impl FnOnce(*mut c_void) -> T) -> T {
-        allow_signals(|| function(self.data))
+        self.signal_mask.run(|| function(self.data))
     }
 
     /// Calls a function that borrows either a value or an error, and receives NULL for the other.

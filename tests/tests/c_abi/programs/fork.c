@@ -95,12 +95,9 @@ static void in_the_child(void)
     close_and_free(child_client);
 }
 
-/* Ends a child that hangs. SIGALRM must be unblocked, because the library's threads block it. */
+/* Ends a child that hangs. */
 static void set_child_timeout(void)
 {
-    sigset_t none;
-    sigemptyset(&none);
-    pthread_sigmask(SIG_SETMASK, &none, NULL);
     alarm(60);
 }
 

@@ -160,11 +160,11 @@ static void the_library_goes_on_while_a_signal_handler_interrupts_short_calls(co
     gocore_etcd_kv_view_free(view);
 }
 
-static bool blocks_sigterm()
+static bool blocks(int signal)
 {
     sigset_t mask;
     pthread_sigmask(SIG_BLOCK, nullptr, &mask);
-    return sigismember(&mask, SIGTERM) == 1;
+    return sigismember(&mask, signal) == 1;
 }
 
 static void the_programs_functions_run_with_its_signal_mask(char **argv)
@@ -173,7 +173,7 @@ static void the_programs_functions_run_with_its_signal_mask(char **argv)
     config.dispatch = true;
     const auto client = etcd::Client::connect(config);
     int calls = 0;
-    const auto called = [&] { calls += blocks_sigterm() ? 100 : 1; };
+    const auto called = [&] { calls += blocks(SIGTERM) ? 100 : 1; };
     client.kv().get_async("/mask", {}, [&](const auto &, const auto &) { called(); });
     client.dispatch(1, std::chrono::seconds(60));
     const auto watch = client.kv().watch("/mask", [&](const auto &) { called(); });
@@ -184,7 +184,39 @@ static void the_programs_functions_run_with_its_signal_mask(char **argv)
     settings.source = &source;
     settings.validate = [&](std::string_view) { return called(), std::string(); };
     etcd::ConfigManager::create(settings).update([&](std::string_view) { return called(), std::string(); });
-    CHECK(calls == 4 && !blocks_sigterm());
+    CHECK(calls == 4 && !blocks(SIGTERM));
+}
+
+/// A process that they start inherits the mask, and SIGTERM must end it.
+static void on_the_librarys_threads_they_have_the_mask_of_the_thread_that_passed_them(const etcd::Client &client)
+{
+    // SIGUSR2 tells the two threads apart.
+    for (const bool blocks_sigusr2 : {true, false}) {
+        Counter done;
+        const auto has_mask = [&] { return !blocks(SIGTERM) && blocks(SIGPIPE) && blocks(SIGUSR2) == blocks_sigusr2; };
+        const auto called = [&] {
+            CHECK(has_mask());
+            client.kv().get("/mask");
+            CHECK(has_mask());
+            done.add();
+        };
+        etcd::Subscription watch, run;
+        std::thread([&] {
+            sigset_t more;
+            sigemptyset(&more);
+            if (blocks_sigusr2)
+                sigaddset(&more, SIGUSR2);
+            pthread_sigmask(SIG_BLOCK, &more, nullptr);
+            watch = client.kv().watch("/mask", [&](const auto &) {
+                etcd::Subscription::cancel_current(); // Only the first update counts.
+                called();
+                client.kv().get_async("/mask", {}, [&](const auto &, const auto &) { called(); });
+            });
+            run = client.run_as_leader("mask", "me", {}, [&](const auto &) { return called(), etcd::Run::done; },
+                                       [](int64_t) {});
+        }).join();
+        done.wait_until(3);
+    }
 }
 
 static void a_forked_child_gets_errors_instead_of_empty_results(const etcd::Client &client)
@@ -232,6 +264,7 @@ int main(int, char **argv)
     requests_go_on_while_a_signal_handler_interrupts_a_wait(client);
     the_library_goes_on_while_a_signal_handler_interrupts_short_calls(client, argv);
     the_programs_functions_run_with_its_signal_mask(argv);
+    on_the_librarys_threads_they_have_the_mask_of_the_thread_that_passed_them(client);
     a_forked_child_gets_errors_instead_of_empty_results(client);
     a_forked_child_destroys_a_manager_whose_validator_was_running(client);
     every_callback_wakes_an_edge_triggered_epoll(argv);
