@@ -9,7 +9,7 @@
  *   gocore-etcd config set billing port 9090
  *   gocore-etcd config unset billing port
  *
- * The settings come from billing.yaml in the current directory, which is created if it is missing. You can edit it too,
+ * The settings come from billing.yaml in the current directory, if there is one. You can edit it too,
  * but a port that was set in etcd hides that of the file until you unset it. */
 
 #include <gocore_etcd.h>

@@ -2,8 +2,8 @@
  *
  *   cc config.c -lgocore_etcd -o config && ./config [ENDPOINT]...       (default: 127.0.0.1:2379)
  *
- * It stores billing.yaml in the current directory, and also starts while etcd is unavailable. Edit the file, or write a
- * value to etcd, where it applies to all machines: etcdctl put /go-core/config/billing/port 8081. It ends when the
+ * It reads billing.yaml in the current directory, and also starts while etcd is unavailable. Write that file, or put a
+ * value in etcd, where it applies to all machines: etcdctl put /go-core/config/billing/port 8081. It ends when the
  * value `end` is true. */
 
 #include <gocore_etcd.h>
@@ -92,7 +92,7 @@ static int run(gocore_etcd_client *client)
     gocore_etcd_config_manager_settings settings = GOCORE_ETCD_CONFIG_MANAGER_SETTINGS_INIT;
     const gocore_etcd_config_source *overlays[1];
     gocore_etcd_config_source *overlay;
-    gocore_etcd_config_manager *manager;
+    gocore_etcd_config_manager *manager = NULL;
     gocore_etcd_status status;
     gocore_etcd_error *err;
     int code;
@@ -106,8 +106,10 @@ static int run(gocore_etcd_client *client)
     settings.defaults = "{\"host\": \"localhost\", \"port\": 8080, \"end\": false}";
     settings.strict = 1; /* refuses values of another kind than their default */
     settings.report = 1; /* for `gocore-etcd config status billing` */
-    status = gocore_etcd_config_manager_new(&settings, validate, /* user_data */ NULL, /* user_free */ NULL,
-                                            &manager, &err);
+    status = gocore_etcd_config_source_set_optional(overlay, 1, &err); /* the program also starts without it */
+    if (status == GOCORE_ETCD_STATUS_OK)
+        status = gocore_etcd_config_manager_new(&settings, validate, /* user_data */ NULL, /* user_free */ NULL,
+                                                &manager, &err);
     gocore_etcd_config_source_free(overlay);
     if (status != GOCORE_ETCD_STATUS_OK)
         return failed(err);

@@ -237,7 +237,6 @@ static bool watch_settings(struct daemon *daemon)
     status = gocore_etcd_config_source_open(daemon->client, "billing", /* options */ NULL, &source, &err);
     setup.source = source;
     setup.defaults = "{\"banner\": \"Welcome\"}";
-    setup.save_defaults = -1; /* off */
     if (status == GOCORE_ETCD_STATUS_OK)
         status = gocore_etcd_config_manager_new(&setup, /* validator */ NULL, /* user_data */ NULL,
                                                 /* user_free */ NULL, &daemon->settings, &err);

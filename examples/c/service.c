@@ -154,8 +154,7 @@ int main(int argc, char **argv)
     setup.name = "billing";
     setup.defaults = "{\"etcd\": \"127.0.0.1:2379\", \"server\": {\"port\": 8080}, \"check\": \"5s\"}";
     setup.environment = 1;
-    setup.strict = 1;         /* a value must have the type of its default */
-    setup.save_defaults = -1; /* the defaults are not written to billing.yaml */
+    setup.strict = 1; /* a value must have the type of its default */
     status = gocore_etcd_config_manager_new(&setup, /* validator */ NULL, /* user_data */ NULL, /* user_free */ NULL,
                                             &manager, &err);
     if (status != GOCORE_ETCD_STATUS_OK)

@@ -2,8 +2,8 @@
 //
 //   c++ -std=c++17 config.cpp -lgocore_etcd -o config && ./config [ENDPOINT]...       (default: 127.0.0.1:2379)
 //
-// It stores billing.yaml in the current directory, and also starts while etcd is unavailable. Edit the file, or write a
-// value to etcd, where it applies to all machines: etcdctl put /go-core/config/billing/port 8081. It ends when the
+// It reads billing.yaml in the current directory. Write that file, or put a
+// value in etcd, where it applies to all machines: etcdctl put /go-core/config/billing/port 8081. It ends when the
 // value `end` is true.
 
 #include <gocore_etcd.hpp>

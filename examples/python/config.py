@@ -1,7 +1,7 @@
 """A program's configuration: a YAML file, with values from etcd on top.
 
-``python config.py [ENDPOINT]...`` (default: 127.0.0.1:2379). It stores ``billing.yaml`` in the current directory, and
-also starts while etcd is unavailable. Edit the file, or put a value into etcd, where it applies to all machines:
+``python config.py [ENDPOINT]...`` (default: 127.0.0.1:2379). It reads ``billing.yaml`` in the current directory, and
+also starts while etcd is unavailable. Write that file, or put a value into etcd, where it applies to all machines:
 ``etcdctl put /go-core/config/billing/port 8081``. The program exits when the value ``end`` is true.
 """
 
@@ -40,8 +40,9 @@ def main() -> None:
 
     # lazy: do not wait for etcd at the start. overlays: read-only sources whose values win over the file's.
     with Client(sys.argv[1:] or ["127.0.0.1:2379"], lazy=True) as client:
+        overlay = client.config_source("billing", optional=True)  # the program also starts without it
         # With report, `gocore-etcd config status billing` shows whether this program has applied a change.
-        settings = config.Manager("billing", Settings(), overlays=[client.config_source("billing")], report=True)
+        settings = config.Manager("billing", Settings(), overlays=[overlay], report=True)
         settings.on_change(on_change)
         settings.on_error(on_error)
         settings.start_watch()

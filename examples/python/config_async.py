@@ -35,8 +35,9 @@ async def main() -> None:
         print(f"nothing changes: {problem}", flush=True)
 
     async with Client(sys.argv[1:] or ["127.0.0.1:2379"], lazy=True) as client:
+        overlay = client.config_source("billing", optional=True)  # the program also starts without it
         # With report, `gocore-etcd config status billing` shows whether this program has applied a change.
-        settings = config.Manager("billing", Settings(), overlays=[client.config_source("billing")], report=True)
+        settings = config.Manager("billing", Settings(), overlays=[overlay], report=True)
         settings.on_change(on_change)
         settings.on_error(on_error)
         await settings.start_watch()

@@ -29,7 +29,9 @@ struct Settings {
 
 #[tokio::main]
 async fn main() -> Result<()> {
-    let client = Client::connect(ClientConfig::new([std::env::var("ETCDCTL_ENDPOINTS")?]).lazy(true)).await?;
+    let config = ClientConfig::new([std::env::var("ETCDCTL_ENDPOINTS")?]);
+    // During an outage of etcd, the service starts with its last known settings.
+    let client = Client::connect(config.lazy(true).cache_dir("cache")).await?;
     let listener = TcpListener::bind(std::env::var("LISTEN")?).await?; // an address that callers can reach
     let mut terminate = signal(SignalKind::terminate())?;
     let served = serve(client.clone(), listener, async move { _ = terminate.recv().await }).await;

@@ -1,7 +1,7 @@
 //! A program's configuration: a YAML file, with values from etcd on top.
 //!
-//! Run with `cargo run --bin config [ENDPOINT]...` (default: 127.0.0.1:2379). It stores `billing.yaml` in the current
-//! directory, and also starts while etcd is unavailable. Edit the file, or write a value to etcd, where it applies to
+//! Run with `cargo run --bin config [ENDPOINT]...` (default: 127.0.0.1:2379). It reads `billing.yaml` in the current
+//! directory, and also starts while etcd is unavailable. Write that file, or put a value into etcd, where it applies to
 //! all machines: `etcdctl put /go-core/config/billing/port 8081`. It exits when the value `end` is true.
 
 use gocore_etcd_core::config::Manager;
@@ -25,7 +25,7 @@ async fn main() -> Result<()> {
     // `lazy` connects in the background.
     let client = Client::connect(ClientConfig::new(endpoints).lazy(true)).await?;
     let settings = Manager::new("billing", Settings { host: "localhost".to_owned(), port: 8080, end: false })
-        .overlay(client.config_source("billing")?)
+        .overlay(client.config_source("billing")?.optional(true)) // the program also starts without it
         .report(true) // for `gocore-etcd config status billing`
         .validate(|settings: &Settings| if settings.port == 0 { Err("port: must not be 0") } else { Ok(()) });
 

@@ -16,9 +16,9 @@ GOCORE_ETCD_BEGIN
 struct ConfigManagerSettings {
     /// The name of the file, which is also the start of the names of environment variables. Default: "config".
     std::string name = {};
-    /// The directory of the file. Default: the current directory.
+    /// The directory of the file. It must exist, and the file may be missing. Default: the current directory.
     std::string path = {};
-    /// Where the configuration is stored instead of the file. Only used while the manager is created.
+    /// Where the configuration is stored instead of `path`. Only used while the manager is created.
     const ConfigSource *source = nullptr;
     /// Sources whose values are merged on top of the base. The last one takes precedence. Only used while the manager
     /// is created.
@@ -29,8 +29,8 @@ struct ConfigManagerSettings {
     std::string overrides = {};
     /// Whether to use environment variables, such as BILLING_SERVER_PORT for the setting "server.port" of "billing".
     bool environment = false;
-    /// Whether the defaults are saved if nothing is stored yet. From then on, a changed default has no effect.
-    bool save_defaults = true;
+    /// Whether a read that finds nothing stored saves the defaults. From then on, a changed default has no effect.
+    bool save_defaults = false;
     /// Returns why a configuration must not be applied, or an empty string to accept it. An exception refuses it too.
     /// Errors quote the reason, so keep secrets out of it. It may run on several threads at once.
     /// ConfigSnapshot::received has typed getters for its values. See gocore_etcd_config_validate_callback.
@@ -79,7 +79,7 @@ public:
         c_value_.overlays = overlays_.data();
         c_value_.overlays_len = overlays_.size();
         c_value_.environment = settings.environment ? 1 : 0;
-        c_value_.save_defaults = settings.save_defaults ? 0 : -1;
+        c_value_.save_defaults = settings.save_defaults ? 1 : 0;
         c_value_.strict = settings.strict ? 1 : 0;
         c_value_.start_with_last_accepted = settings.start_with_last_accepted ? 1 : 0;
         c_value_.report = settings.report ? 1 : 0;

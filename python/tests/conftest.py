@@ -263,7 +263,8 @@ def make_manager(api, config_dir):
     made = []
 
     def make_manager(defaults=None, **options):
-        made.append(api.config.Manager("app", defaults or Settings(), **{"path": config_dir.path, **options}))
+        base = {} if "source" in options else {"path": config_dir.path}
+        made.append(api.config.Manager("app", defaults or Settings(), **(base | options)))
         return made[-1]
 
     yield make_manager

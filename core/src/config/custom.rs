@@ -21,8 +21,7 @@ use crate::base::error::{Error, ErrorKind, Result};
 use crate::base::sync::locked;
 use crate::base::time::{Backoff, Deadline};
 
-/// How long a request may take by default. A program must be able to start while an overlay (a read-only source
-/// merged on top of the main one) hangs.
+/// How long a request may take by default. A program must be able to start while an optional source hangs.
 const DEFAULT_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// How long a watch waits before it repeats a load that has failed, unless its poll interval is shorter.
@@ -49,7 +48,10 @@ pub struct CustomSourceOptions {
 
 /// A source whose requests the program answers. Clones share it.
 #[derive(Clone)]
-pub struct CustomSource(Arc<Inner>);
+pub struct CustomSource {
+    inner: Arc<Inner>,
+    is_optional: bool,
+}
 
 struct Inner {
     options: CustomSourceOptions,
@@ -170,12 +172,17 @@ impl CustomSource {
             calls_outside_of_watches: AtomicU64::new(0),
             last_document: Mutex::default(),
         };
-        (Self(Arc::new(inner)), stream::poll_fn(move |cx| received.poll_recv(cx)).map(Ok))
+        (Self { inner: Arc::new(inner), is_optional: false }, stream::poll_fn(move |cx| received.poll_recv(cx)).map(Ok))
+    }
+
+    /// See [`Source::is_optional`].
+    pub fn optional(self, is_optional: bool) -> Self {
+        Self { is_optional, ..self }
     }
 
     /// For the program, when it knows that the document has changed.
     pub fn notifier(&self) -> &SourceNotifier {
-        &self.0.notifier
+        &self.inner.notifier
     }
 
     /// Loads, or saves `document`.
@@ -184,19 +191,19 @@ impl CustomSource {
         let saved = document.as_ref().map(Document::raw);
         let (reply, replied) = oneshot::channel();
         let request = async {
-            self.0.requests.send(SourceRequest { document, reply }).await.ok()?;
-            Some(match (replied.await.ok()?, &self.0.options.trigger) {
+            self.inner.requests.send(SourceRequest { document, reply }).await.ok()?;
+            Some(match (replied.await.ok()?, &self.inner.options.trigger) {
                 (Ok(document), Some(trigger)) if !saves => Ok(restore_notation(document, trigger.as_ref()).await),
                 (answer, _) => answer,
             })
         };
-        let answer = match Deadline::after(self.0.options.timeout).run_within(request).await {
+        let answer = match Deadline::after(self.inner.options.timeout).run_within(request).await {
             Ok(Some(answer)) => answer,
             Ok(None) => Err(Error::new(ErrorKind::Closed, op).with_detail("the source answers no requests any more")),
             Err(_) => Err(Error::new(ErrorKind::DeadlineExceeded, op).with_detail("the source did not answer in time")),
         };
         if let Ok(loaded) = &answer {
-            *locked(&self.0.last_document) = saved.unwrap_or_else(|| loaded.raw());
+            *locked(&self.inner.last_document) = saved.unwrap_or_else(|| loaded.raw());
         }
         // With a revision, the manager would assume that the source supports conditional saves.
         answer.map(|document| document.with_revision(0)).map_err(|error| {
@@ -207,7 +214,7 @@ impl CustomSource {
 
     async fn call_outside_of_watches(&self, document: Option<Document>) -> Result<Document> {
         let answer = self.call(document).await;
-        self.0.calls_outside_of_watches.fetch_add(1, Ordering::Relaxed);
+        self.inner.calls_outside_of_watches.fetch_add(1, Ordering::Relaxed);
         answer
     }
 }
@@ -224,7 +231,7 @@ async fn restore_notation(document: Document, original: &dyn Source) -> Document
 
 impl Source for CustomSource {
     fn name(&self) -> &str {
-        &self.0.options.name
+        &self.inner.options.name
     }
 
     fn load(&self) -> BoxFuture<'_, Result<Document>> {
@@ -232,7 +239,7 @@ impl Source for CustomSource {
             let loaded = self.call_outside_of_watches(None).await;
             if loaded.as_ref().is_err_and(|error| error.kind() != ErrorKind::NotFound) {
                 // A manager relies on the watch to report the failure and to try again.
-                self.0.notifier.watches.send_replace(());
+                self.inner.notifier.watches.send_replace(());
             }
             loaded
         }
@@ -241,11 +248,11 @@ impl Source for CustomSource {
 
     fn save<'a>(&'a self, document: &'a Document) -> BoxFuture<'a, Result<i64>> {
         async {
-            if !self.0.options.is_writable {
+            if !self.inner.options.is_writable {
                 return Err(Error::new(ErrorKind::ReadOnly, "config.save").with_key(self.name()));
             }
             let mut raw = (*document.raw()).clone();
-            raw.keep_source_text_of(&locked(&self.0.last_document));
+            raw.keep_source_text_of(&locked(&self.inner.last_document));
             let document =
                 Document::from_raw(raw).with_revision(document.revision()).with_warnings(document.warnings().to_vec());
             self.call_outside_of_watches(Some(document)).await.map(|_| 0)
@@ -253,13 +260,24 @@ impl Source for CustomSource {
         .boxed()
     }
 
+    fn is_optional(&self) -> bool {
+        self.is_optional || self.inner.options.trigger.as_ref().is_some_and(|original| original.is_optional())
+    }
+
+    fn check_missing(&self, may_lack_directory: bool) -> BoxFuture<'_, Result<()>> {
+        match &self.inner.options.trigger {
+            Some(original) => original.check_missing(may_lack_directory),
+            None => async { Ok(()) }.boxed(),
+        }
+    }
+
     fn watch(&self) -> Result<Box<dyn SourceWatch>> {
-        let trigger = self.0.options.trigger.as_ref().map(|source| source.watch()).transpose()?;
+        let trigger = self.inner.options.trigger.as_ref().map(|source| source.watch()).transpose()?;
         let pending_load = PendingLoad::default();
         let poller = Poller {
             source: self.clone(),
             trigger,
-            notified: self.0.notifier.watches.subscribe(),
+            notified: self.inner.notifier.watches.subscribe(),
             reported: None,
             values: Map::new(),
             pending_load: pending_load.clone(),
@@ -308,7 +326,7 @@ impl Poller {
             if self.reported.is_some() {
                 self.wait_until_due().await;
             }
-            let outside_calls = self.source.0.calls_outside_of_watches.load(Ordering::Relaxed);
+            let outside_calls = self.source.inner.calls_outside_of_watches.load(Ordering::Relaxed);
             self.pending_load.start();
             let loaded = match self.source.call(None).await {
                 Err(error) if error.kind() == ErrorKind::NotFound => Ok(None),
@@ -335,7 +353,7 @@ impl Poller {
     }
 
     async fn wait_until_due(&mut self) {
-        let interval = self.source.0.options.poll_interval;
+        let interval = self.source.inner.options.poll_interval;
         let mut next_poll = if interval.is_zero() { Deadline::NEVER } else { Deadline::after(interval) };
         if matches!(self.reported, Some((Err(_), _))) {
             next_poll = next_poll.min(Deadline::after(self.retry.next_pause()));

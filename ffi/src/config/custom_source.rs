@@ -5,8 +5,8 @@
 //!
 //! Its callbacks run one at a time on a thread of the library, and may block. To fail, they return a status and write
 //! the reason to `why`: a string that ends with NUL, at most `why_len` bytes in total, without secrets. Return
-//! UNAVAILABLE if the store cannot be reached: a manager then continues without the overlay, or with its last known
-//! values. NOT_FOUND counts as UNAVAILABLE: it does not mean that nothing is stored.
+//! UNAVAILABLE if the store cannot be reached: a manager keeps the last known values, and its first read fails unless
+//! the source is optional. NOT_FOUND counts as UNAVAILABLE: it does not mean that nothing is stored.
 //!
 //! Of two programs that save at the same time, the last one wins. The library cannot interrupt a callback, so give its
 //! network calls a timeout. See "Sources of your own" in docs/settings.md.
@@ -134,7 +134,7 @@ fn run_callback(callback: impl FnOnce(*mut c_char, usize) -> i32) -> Result<(), 
     if status == OK as i32 {
         return Ok(());
     }
-    // For the core, NotFound means that nothing is stored, and a manager would save its defaults.
+    // For the core, NotFound means that nothing is stored, and a manager would drop its values.
     let kind = ErrorKind::ALL.into_iter().find(|kind| *kind as i32 == status && *kind != ErrorKind::NotFound);
     let kind = kind.unwrap_or(ErrorKind::Unavailable);
     Err((kind, CStr::from_bytes_until_nul(&why).unwrap_or_default().to_string_lossy().into_owned()))

@@ -96,8 +96,8 @@ class ConfigSource(DocumentSource):
 class FileSource(DocumentSource):
     """A document in a YAML file, as :class:`gocore_etcd.FileSource`. It is not bound to an event loop."""
 
-    def __init__(self, path: str | os.PathLike[str] = "", name: str = "config") -> None:
-        super().__init__(native_file_source(path, name))
+    def __init__(self, path: str | os.PathLike[str] = "", name: str = "config", *, optional: bool = False) -> None:
+        super().__init__(native_file_source(path, name, optional))
 
 
 class WithConfigSources(ClientBase):
@@ -111,8 +111,9 @@ class WithConfigSources(ClientBase):
         history: bool = False,
         history_max_versions: int | None = None,
         history_max_bytes: int | None = None,
+        optional: bool = False,
         timeout: Timeout = DEFAULT,
     ) -> ConfigSource:
         """Return the configuration ``name``, as :meth:`gocore_etcd.Client.config_source`. Not a coroutine."""
         limits = history_limits(history, history_max_versions, history_max_bytes)
-        return ConfigSource(native_etcd_source(self, name, allow_nested_name, limits, timeout), self)
+        return ConfigSource(native_etcd_source(self, name, allow_nested_name, limits, timeout, optional=optional), self)

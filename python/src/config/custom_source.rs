@@ -79,6 +79,7 @@ pub(crate) fn config_custom_source(
     timeout: u64,
     poll_interval: u64,
     trigger: Option<&ConfigSource>,
+    optional: bool,
 ) -> PyResult<(ConfigSource, EventStream, ConfigNotifier)> {
     let op = "config.custom_source";
     catch_errors(py, op, || {
@@ -90,6 +91,6 @@ pub(crate) fn config_custom_source(
         let requests = EventStream::new(&runtime, op, requests, |py, request| {
             ConfigRequest(ForkGuarded::new(Mutex::new(Some(request)))).into_py_any(py)
         });
-        Ok((ConfigSource::custom(source, runtime), requests, notifier))
+        Ok((ConfigSource::custom(source.optional(optional), runtime), requests, notifier))
     })
 }

@@ -172,6 +172,7 @@ pub(crate) fn config_source(
     name: &str,
     allow_nested_name: bool,
     history: Option<(Option<usize>, Option<u64>)>,
+    optional: bool,
     timeout_ns: Option<i64>,
 ) -> PyResult<ConfigSource> {
     let op = "config.source";
@@ -183,17 +184,17 @@ pub(crate) fn config_source(
             let options = versions.map_or(options, |max| options.max_versions(max));
             source = source.with_history(bytes.map_or(options, |max| options.max_bytes(max)))?;
         }
-        let (location, _) = Location::Etcd(source).split_timeout(timeout_from_ns(timeout_ns));
+        let (location, _) = Location::Etcd(source.optional(optional)).split_timeout(timeout_from_ns(timeout_ns));
         Ok(ConfigSource(ForkGuarded::new(Inner { location, runtime: connection.runtime.clone() })))
     })
 }
 
 /// The file `{path}/{name}.yaml`. Reads nothing.
 #[pyfunction]
-pub(crate) fn config_file(py: Python<'_>, path: PathBuf, name: &str) -> PyResult<ConfigSource> {
+pub(crate) fn config_file(py: Python<'_>, path: PathBuf, name: &str, optional: bool) -> PyResult<ConfigSource> {
     let op = "config.file";
     catch_errors(py, op, || {
-        let location = Location::File(FileSource::new(path, name)?);
+        let location = Location::File(FileSource::new(path, name)?.optional(optional));
         Ok(ConfigSource(ForkGuarded::new(Inner { location, runtime: Runtime::shared(op)? })))
     })
 }

@@ -43,7 +43,7 @@ class Shop:
 
 @pytest.mark.parametrize("declared", [Shop, Shop()])
 def test_a_default_section_keeps_its_arguments_and_derives_the_rest(make_manager, monkeypatch, stored, declared):
-    assert make_manager(declared).read() == Shop()
+    assert make_manager(declared, save_defaults=True).read() == Shop()
     assert stored() == {"main.host": "main", "main.port": 5432, "shards.a.host": "a", "shards.a.port": 5432}
     monkeypatch.setenv("APP_MAIN_PORT", "1")
     monkeypatch.setenv("APP_SHARDS_A_PORT", "2")
@@ -112,7 +112,7 @@ def test_only_constants_are_saved(make_manager, stored):
         def upper(cls, value):
             return value.upper() if isinstance(value, str) else value
 
-    assert make_manager(Model).read().changed == "a"
+    assert make_manager(Model, save_defaults=True).read().changed == "a"
     assert stored() == {"checked": 1, "hosts": ["a"], "max_tokens": 5, "unset": None}
     assert make_manager(Model).read().unset is None
 

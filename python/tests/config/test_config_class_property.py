@@ -149,7 +149,9 @@ def start(rng, generated, declared, directory, stored):
                     patch.setenv("APP_" + "_".join(words).upper(), text)
                 else:
                     arguments.append("--" + ".".join(words).replace("_", "-") + ("" if value is True else f"={text}"))
-        manager, parser = config.Manager("app", declared, path=directory, environment=True), argparse.ArgumentParser()
+        saves = int(directory.name) % 2 == 0
+        manager = config.Manager("app", declared, path=directory, environment=True, save_defaults=saves)
+        parser = argparse.ArgumentParser()
         manager.add_arguments(parser)
         parser.parse_args(arguments)
         manager.read()
@@ -163,6 +165,7 @@ def test_a_manager_agrees_with_the_class_at_each_start_and_after_a_write(base, f
         monkeypatch.delenv(name.upper(), raising=False)
     for seed in range(first_seed, first_seed + CLASSES):
         rng, directory, stored = random.Random(seed), tmp_path / str(seed), {}  # noqa: S311
+        directory.mkdir()
         generated = Generated(rng, base)
         declared = generated.cls if generated.required or rng.random() < 0.5 else generated.cls()
         if rng.random() < 0.5:

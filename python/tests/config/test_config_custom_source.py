@@ -41,7 +41,7 @@ def test_a_source_with_only_load_is_a_read_only_base_or_an_overlay(config_dir):
 
 def test_a_source_with_save_gets_the_defaults_and_the_changes():
     store = WritableStore(None)
-    settings = config.Manager("app", {"a": 0, "b": 0}, source=store)
+    settings = config.Manager("app", {"a": 0, "b": 0}, source=store, save_defaults=True)
     settings.update(lambda current: current.update(b=1))
     assert store.content == {"a": 0, "b": 1}
 
@@ -55,10 +55,11 @@ def test_what_goes_wrong_in_a_source_is_an_error_with_its_name(content, error):
         config.Manager("app", {"a": 0}, source=Store(content)).read()
 
 
-def test_an_overlay_that_hangs_is_left_out_after_its_timeout(config_dir):
+def test_an_optional_overlay_that_hangs_is_left_out_after_its_timeout(config_dir):
     released = threading.Event()
 
     class Hanging(config.CustomSource):
+        optional = True
         request_timeout = 0.1
 
         def load(self):

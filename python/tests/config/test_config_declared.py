@@ -49,7 +49,7 @@ class RequiredModel(pydantic.BaseModel):
 
 @pytest.mark.parametrize("settings_class", [RequiredSettings, RequiredModel])
 def test_a_missing_field_is_named_with_the_places_where_it_can_be_set(settings_class, config_dir, monkeypatch):
-    settings = config.Manager("app", settings_class, path=config_dir.path, environment=True)
+    settings = config.Manager("app", settings_class, path=config_dir.path, environment=True, save_defaults=True)
     changes = queue.SimpleQueue()
     settings.on_change(lambda old, new: changes.put((old.shard, new.shard)))
     parser = argparse.ArgumentParser()
@@ -171,6 +171,7 @@ def test_an_abbreviated_flag_is_an_unknown_argument(settings_and_parser, capsys,
 
 def test_a_required_field_is_unavailable_until_its_source_is_back(config_dir, until):
     class Vault(config.CustomSource):
+        optional = True
         is_sealed = True
 
         def load(self):
@@ -235,7 +236,7 @@ class Timeouts(pydantic.BaseModel):
 
 
 def test_durations_of_a_model_are_stored_as_go_writes_them(make_manager, config_dir):
-    settings = make_manager(Timeouts)
+    settings = make_manager(Timeouts, save_defaults=True)
     assert settings.read() == Timeouts()
     stored = FileSource(config_dir.path, "app").load().flat()
     assert stored == {"read": "1m30s", "retries": ["0s", "-5ms"], "idle": "48h0m0s"}

@@ -22,7 +22,7 @@ from pydantic_settings import BaseSettings
 
 @pytest.fixture
 def make_manager(make_manager):
-    """Managers that save their defaults also for a class with sources of its own."""
+    """Managers that save their defaults."""
     return partial(make_manager, save_defaults=True)
 
 

@@ -24,8 +24,8 @@ from support.helpers import interrupt_points
 
 
 @each_api
-def test_the_defaults_apply_until_the_first_read_which_saves_them(make_manager, config_dir):
-    settings = make_manager()
+def test_the_defaults_apply_until_the_first_read_which_can_save_them(make_manager, config_dir):
+    settings = make_manager(save_defaults=True)
     assert settings.get() == Settings()
     assert not config_dir.file.exists()
     assert settings.read() == settings.get() == Settings()

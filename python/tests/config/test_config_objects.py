@@ -93,7 +93,7 @@ def test_objects_that_were_given_to_the_defaults_stay(make_manager, file):
     file.write_text("port: 90\ndatabase: {size: 9}")
     settings = make_manager(Plain(hosts=["b"], lock=lock, database=Database(connection=connection))).read()
     assert (settings.hosts, settings.lock, settings.database) == (["b"], lock, Database(9, connection))
-    assert make_manager(Model(lock=lock), path=file.parent / "other").read().lock is lock
+    assert make_manager(Model(lock=lock), path=file.parent / "other", save_defaults=True).read().lock is lock
 
 
 def test_an_object_cannot_replace_a_stored_value(make_manager):
@@ -192,5 +192,5 @@ def test_a_default_address_with_a_password_is_not_saved(make_manager, file):
         address: str = "shop:hush@db.test:5432/shop"
         pool: int = 5
 
-    make_manager(Settings).read()
+    make_manager(Settings, save_defaults=True).read()
     assert file.read_text() == "pool: 5\n"

@@ -33,7 +33,7 @@ def test_refused_settings_change_nothing(make_manager, config_dir, until):
 
 @each_api
 def test_a_refused_write_restores_settings_that_were_changed_in_place(make_manager, config_dir):
-    settings = make_manager(validate=reject_port_zero)
+    settings = make_manager(validate=reject_port_zero, save_defaults=True)
     settings.read()
     before = config_dir.file.read_text()
     changed = settings.get()
@@ -50,7 +50,7 @@ def test_a_refused_write_restores_settings_that_were_changed_in_place(make_manag
 
 
 def test_written_settings_are_validated_even_if_another_layer_overrides_them(make_manager, config_dir):
-    settings = make_manager(overrides={"server": {"port": 1}}, validate=reject_port_zero)
+    settings = make_manager(overrides={"server": {"port": 1}}, validate=reject_port_zero, save_defaults=True)
     settings.read()
     before = config_dir.file.read_text()
     with pytest.raises(InvalidArgumentError, match="must not be 0"):

@@ -193,11 +193,11 @@ def test_defaults_are_saved_without_secrets_or_not_at_all(client):
         return [kv.value for kv in client.kv.list(Range.prefix(client.key("config", "app"))).kvs]
 
     source = client.config_source("app")
-    not_saving = config.Manager("app", Service(), source=source, save_defaults=False)
+    not_saving = config.Manager("app", Service(), source=source)
     not_saving.start_watch()
     not_saving.stop_watch()
     assert not stored()
-    saving = config.Manager("app", Service(), source=source)
+    saving = config.Manager("app", Service(), source=source, save_defaults=True)
     assert saving.read() == Service()
     assert stored()
     assert b"hush" not in b"".join(stored())

@@ -143,7 +143,7 @@ def test_a_configuration_follows_its_file_and_etcd(start, name, etcd_client, tmp
 
     example, file = start(name), tmp_path / "billing.yaml"
     assert example.next_line() == "started"
-    assert "port: 8080" in file.read_text()
+    assert not file.exists()
     put("port", "8081")
     assert example.next_line() == f"{settings('localhost', 8080)} is now {settings('localhost', 8081)}"
     file.write_text("host: here\nport: 80\n")

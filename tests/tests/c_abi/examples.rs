@@ -164,7 +164,7 @@ async fn the_examples_of_configuration_follow_their_file_and_etcd() {
 
         let start = format!("started with {}", as_json(false, "localhost", 8080));
         assert_eq!(line(&mut program).await, Some(start), "{example}");
-        assert!(fs::read_to_string(&file).expect("it keeps its file").contains("port: 8080"));
+        assert!(!file.exists(), "{example}");
         let mut before = as_json(false, "localhost", 8080);
         let mut expect_change = async |program: &mut Agent, now: String| {
             assert_eq!(line(program).await, Some(format!("{before} is now {now}")), "{example}");

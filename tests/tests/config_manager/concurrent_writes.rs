@@ -88,11 +88,17 @@ impl Source for AlwaysInConflict {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_write_pauses_after_a_conflict_and_gives_up_after_100_attempts() {
+async fn each_write_pauses_after_a_conflict_and_gives_up_after_100_attempts() {
     let (saves, started) = (Arc::default(), tokio::time::Instant::now());
     let manager = Manager::new("app", json!({})).source(AlwaysInConflict(Arc::clone(&saves)));
-    let error = manager.write(json!({"port": 2})).await.expect_err("it is never saved");
-    assert_eq!((error.kind(), saves.load(Ordering::Relaxed)), (ErrorKind::Conflict, 100));
+    let assert_ended = |written: Result<_>| {
+        let error = written.expect_err("it is never saved");
+        assert_eq!((error.kind(), saves.swap(0, Ordering::Relaxed)), (ErrorKind::Conflict, 100));
+    };
+    assert_ended(manager.write(json!({"port": 2})).await.map(drop));
+    assert_ended(manager.set("port", 2).await.map(drop));
+    assert_ended(manager.unset("port").await.map(drop));
+    assert_ended(manager.update(|old| with(old, "port", 2)).await.map(drop));
     assert!(started.elapsed().as_secs() > 0);
 }
 

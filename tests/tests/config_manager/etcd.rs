@@ -38,7 +38,8 @@ async fn save_as_go(client: &Client, pause: Duration, entries: &[(&str, &str)]) 
 async fn programs_that_start_at_once_end_with_one_document() {
     let server = Server::plain().await;
     let client = client_of(&server).await;
-    let managers = futures_util::future::join_all((1..=8).map(|port| etcd_manager(&client, settings("a", port)))).await;
+    let saving = async |port| etcd_manager(&client, settings("a", port)).await.save_defaults(true);
+    let managers = futures_util::future::join_all((1..=8).map(saving)).await;
     let read = futures_util::future::join_all(managers.iter().map(Manager::read)).await;
     let ports: Vec<u16> = read.iter().map(|settings| settings.as_ref().expect("read").server.port).collect();
     assert!(ports.iter().all(|port| *port == ports[0]), "{ports:?}");

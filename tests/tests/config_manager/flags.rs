@@ -15,7 +15,7 @@ async fn given_flags_override_what_is_stored_and_are_never_written() {
     assert_eq!(arguments.rest, ["run"]);
     assert!(arguments.help.contains("--max-connections INT  (default: 10)"), "{}", arguments.help);
     // The manager's options can still be set after the flags.
-    let manager = manager.save_defaults(false);
+    let manager = manager.strict(true);
     assert_eq!(*manager.read().await.expect("read"), settings("file", 2));
     manager.write(settings("new", 2)).await.expect("write");
     assert_eq!(directory.read(), "host: new\nserver: {port: 1}\n");

@@ -12,9 +12,9 @@ use tokio::sync::Semaphore;
 use crate::fixtures::{Directory, HandlerCalls, Settings, manager, settings};
 
 #[tokio::test]
-async fn before_anything_is_read_the_defaults_apply_and_the_first_read_saves_them() {
+async fn before_anything_is_read_the_defaults_apply_and_the_first_read_can_save_them() {
     let directory = Directory::empty();
-    let manager = manager(settings("localhost", 80)).path(directory.path());
+    let manager = manager(settings("localhost", 80)).path(directory.path()).save_defaults(true);
     assert_eq!(*manager.get(), settings("localhost", 80));
     assert_eq!(std::fs::read_dir(directory.path()).expect("a directory").count(), 0, "nothing is done yet");
     let reported = HandlerCalls::of(&manager);
@@ -118,6 +118,10 @@ impl Source for Overlay {
         let is_unavailable = self.0.load(Ordering::Relaxed);
         let unavailable = || Error::new(ErrorKind::Unavailable, "test").with_retryable(true);
         async move { if is_unavailable { Err(unavailable()) } else { Ok(document_with_port(1)) } }.boxed()
+    }
+
+    fn is_optional(&self) -> bool {
+        true
     }
 
     fn watch(&self) -> Result<Box<dyn SourceWatch>> {
@@ -234,21 +238,6 @@ async fn after_stop_watch_nothing_is_reported_and_after_a_reset_the_defaults_app
 }
 
 #[tokio::test]
-async fn a_file_that_is_deleted_leaves_the_configuration_as_it_was() {
-    let directory = Directory::with("server: {port: 1}");
-    let manager = manager(settings("a", 80)).path(directory.path());
-    let reported = HandlerCalls::of(&manager);
-    manager.start_watch().await.expect("watch");
-    assert_eq!(reported.next().await, "80 -> 1");
-    std::fs::remove_file(directory.path().join("app.yaml")).expect("removed");
-    tokio::time::sleep(std::time::Duration::from_millis(1500)).await;
-    reported.assert_no_more();
-    assert_eq!(manager.get().server.port, 1);
-    manager.write(settings("a", 2)).await.expect("write");
-    assert_eq!(reported.next().await, "1 -> 2");
-}
-
-#[tokio::test]
 async fn a_write_that_finds_the_watched_file_deleted_does_not_bring_the_defaults_back() {
     let (directory, upper) = (Directory::with("server: {port: 1}"), Directory::with("host: a"));
     let overlay = FileSource::new(upper.path(), "app").expect("a path");
@@ -257,10 +246,11 @@ async fn a_write_that_finds_the_watched_file_deleted_does_not_bring_the_defaults
     manager.start_watch().await.expect("watch");
     assert_eq!(reported.next().await, "80 -> 1");
     std::fs::remove_file(directory.path().join("app.yaml")).expect("removed");
-    manager.set("server.port", "text").await.expect_err("refused");
+    assert_eq!(manager.set("server.port", 2).await.expect_err("deleted").kind(), ErrorKind::NotFound);
+    assert!(reported.next().await.contains("deleted"));
     std::fs::write(upper.path().join("app.yaml"), "host: b").expect("written");
     assert_eq!(reported.next().await, "1 -> 1");
-    assert_eq!(*manager.set("server.port", 2).await.expect("set"), settings("b", 2));
+    assert_eq!(*manager.get(), settings("b", 1));
 }
 
 #[tokio::test]

@@ -14,7 +14,7 @@ use serde_json::{Value, json};
 use crate::fixtures::{Directory, HandlerCalls, manager, settings};
 
 #[tokio::test]
-async fn a_program_starts_while_etcd_is_unavailable_and_adds_the_overlay_later() {
+async fn a_program_starts_without_an_optional_overlay_and_adds_it_later() {
     let server = Server::plain().await;
     let direct = client_of(&server).await;
     direct.kv().put("/go-core/config/app/server.port", "2").await.expect("put");
@@ -23,8 +23,9 @@ async fn a_program_starts_while_etcd_is_unavailable_and_adds_the_overlay_later()
     let config = ClientConfig::new([proxy.endpoint()]).lazy(true).request_timeout(Duration::from_millis(500));
     let client = Client::connect(config).await.expect("connect");
     let directory = Directory::with("server: {port: 1}");
-    let manager =
-        manager(settings("a", 80)).path(directory.path()).overlay(client.config_source("app").expect("a source"));
+    let manager = manager(settings("a", 80))
+        .path(directory.path())
+        .overlay(client.config_source("app").expect("a source").optional(true));
     let reported = HandlerCalls::of(&manager);
     manager.start_watch().await.expect("watch");
     // Each change is reported as "old port -> new port".

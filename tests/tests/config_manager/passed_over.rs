@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::fs;
 
+use gocore_etcd_core::ErrorKind;
 use gocore_etcd_core::config::{FileSource, Manager, Source};
 use gocore_etcd_tests::Log;
 
@@ -21,18 +22,31 @@ async fn warnings_of_two_reads(manager: Manager<Settings>) -> Vec<String> {
 }
 
 #[tokio::test]
-async fn a_similar_file_is_named_once_at_each_start_until_ours_has_values() {
-    for (name, meant) in [("app", "app.yml"), ("app", "app.json"), ("app.yaml", "app.yaml"), ("app.v2", "app.v2.yml")] {
+async fn a_program_does_not_start_beside_the_file_that_was_meant() {
+    for (name, meant) in [("app", "app.yml"), ("app.yaml", "app.yaml"), ("app.v2", "app.v2.yml")] {
         let directory = tempfile::tempdir().expect("a directory");
-        let start = || warnings_of_two_reads(manager(name).path(directory.path()));
         fs::write(directory.path().join(meant), "port: 2").expect("written");
-        for _ in 0..2 {
-            let warnings = start().await;
-            assert!(matches!(&warnings[..], [one] if one.contains(&format!("/{meant} is not read"))), "{warnings:?}");
+        for saves in [false, true] {
+            let error = manager(name).path(directory.path()).save_defaults(saves).read().await.expect_err("a mistake");
+            let is_named = error.to_string().contains(&format!("/{meant} is not read"));
+            assert!(error.kind() == ErrorKind::NotFound && is_named, "{error}");
         }
         fs::write(directory.path().join(format!("{name}.yaml")), "port: 3").expect("written");
-        assert_eq!(start().await, [""; 0]);
+        assert_eq!(warnings_of_two_reads(manager(name).path(directory.path())).await, [""; 0]);
     }
+}
+
+#[tokio::test]
+async fn a_json_file_is_named_once_at_each_start_until_ours_has_values() {
+    let directory = tempfile::tempdir().expect("a directory");
+    let start = |saves| warnings_of_two_reads(manager("app").path(directory.path()).save_defaults(saves));
+    fs::write(directory.path().join("app.json"), "{}").expect("written");
+    for saves in [false, true, false] {
+        let warnings = start(saves).await;
+        assert!(matches!(&warnings[..], [one] if one.contains("/app.json is not read")), "{warnings:?}");
+    }
+    fs::write(directory.path().join("app.yaml"), "port: 3").expect("written");
+    assert_eq!(start(false).await, [""; 0]);
 }
 
 #[tokio::test]
@@ -44,21 +58,17 @@ async fn a_file_that_is_read_through_a_link_is_not_named() {
 }
 
 #[tokio::test]
-async fn a_path_beside_a_source_is_named_once() {
-    let (directory, log) = (tempfile::tempdir().expect("a directory"), Log::capture("warn"));
-    let with_source = || manager("app").source(FileSource::new(directory.path(), "other").expect("a source"));
-    for manager in [with_source(), with_source().path("settings")] {
-        manager.read().await.expect("read");
-        manager.read().await.expect("read");
-    }
-    assert_eq!((log.lines(&["WARN"]).len(), log.lines(&["settings/app.yaml", "overlays"]).len()), (1, 1));
+async fn a_path_beside_a_source_is_refused() {
+    let manager = manager("app").source(FileSource::new("", "other").expect("a source")).path("settings");
+    let error = manager.read().await.expect_err("two bases");
+    assert!(error.kind() == ErrorKind::InvalidArgument && error.to_string().contains("settings/app.yaml"), "{error}");
 }
 
 #[tokio::test]
 async fn a_path_that_looks_like_a_file_is_named_once_unless_it_is_a_directory() {
     let (directory, log) = (tempfile::tempdir().expect("a directory"), Log::capture("warn"));
     for _ in 0..2 {
-        let manager = manager("shop").path(directory.path().join("app.yaml")).environment(false);
+        let manager = manager("shop").path(directory.path().join("app.yaml")).save_defaults(true);
         manager.read().await.expect("read");
         manager.read().await.expect("read");
     }
@@ -68,6 +78,13 @@ async fn a_path_that_looks_like_a_file_is_named_once_unless_it_is_a_directory() 
     FileSource::new(directory.path().join("conf.d"), "").expect("a source");
     FileSource::new(directory.path().join("other.json"), "").expect("a source");
     assert_eq!(log.lines(&["WARN"]).len(), 2, "{}", log.text());
+}
+
+#[tokio::test]
+async fn the_error_for_a_missing_directory_that_looks_like_a_file_says_what_to_give_instead() {
+    let directory = tempfile::tempdir().expect("a directory");
+    let error = manager("shop").path(directory.path().join("app.yaml")).read().await.expect_err("no directory");
+    assert!(error.to_string().contains("and the name `app`"), "{error}");
 }
 
 #[tokio::test]

@@ -17,6 +17,7 @@ const SCENARIOS: &[Scenario] = &[
     ("settings from a file and from etcd", |setup| file_with_overlay(setup).boxed_local()),
     ("a rollback", |setup| rollback(setup).boxed_local()),
     ("an empty configuration", |setup| empty_configuration(setup).boxed_local()),
+    ("a start before anything is stored", |setup| first_start(setup).boxed_local()),
 ];
 
 /// Values that other YAML readers might take for another type, or write differently.
@@ -190,4 +191,15 @@ async fn empty_configuration(setup: Setup) {
     expect_change(&mut second, "greeting file, port 80", "greeting file, port 81").await;
     source.save(&Document::default()).await.expect("save");
     expect_change(&mut second, "greeting file, port 81", "greeting file, port 80").await;
+}
+
+/// A program starts with an empty directory and nothing in etcd, and then follows a document that has only one value.
+async fn first_start(setup: Setup) {
+    let dir = tempfile::tempdir().expect("a directory");
+    let (mut first, mut second) = (setup.start(setup.first).await, setup.start(setup.second).await);
+    request(&mut second, json!({"do": "configure", "name": "app", "path": dir.path()}), "configured").await;
+    assert_eq!(dir.path().join("app.yaml").exists(), is_go(setup.second), "only the Go package saves its defaults");
+    until_idle(&mut second).await;
+    save(&mut first, r#"{"port": 81}"#).await;
+    while second.expect("changed", WAIT_TIMEOUT).await.body["new"] != "greeting hello, port 81" {}
 }

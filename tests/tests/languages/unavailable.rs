@@ -24,7 +24,7 @@ async fn a_killed_program_in_each_language_starts_from_its_cache_while_etcd_is_u
     let run = async |program: &Program, cache: &Path| {
         let mut agent = program.start_with_cache("/go-core", &[proxy.endpoint()], cache);
         agent.expect("connected", WAIT_TIMEOUT).await;
-        send(&mut agent, json!({"do": "configure", "name": "shop", "path": cache.join("files")}));
+        send(&mut agent, json!({"do": "configure", "name": "shop", "path": cache}));
         assert_eq!(agent.expect("configured", WAIT_TIMEOUT).await.body["settings"], "greeting hello, port 81");
         send(&mut agent, json!({"do": "pick", "name": "shop"}));
         assert_eq!(agent.expect("picked", WAIT_TIMEOUT).await.body["address"], "10.0.0.5:80");

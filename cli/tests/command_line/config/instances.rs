@@ -23,7 +23,7 @@ pub(super) async fn instance(client: &Client, layers: &[&str], max: u32) -> Mana
 
 pub(super) fn unstarted_instance(client: &Client, layers: &[&str], max: u32) -> Manager<Settings> {
     let source = |name| client.config_source(name).unwrap();
-    let manager = Manager::new("app", Settings { limit: 1 }).source(source(layers[0])).save_defaults(false);
+    let manager = Manager::new("app", Settings { limit: 1 }).source(source(layers[0]));
     let manager = layers[1..].iter().fold(manager, |manager, name| manager.overlay(source(name))).report(true);
     manager.validate(move |it: &Settings| if it.limit > max { Err("limit: too high") } else { Ok(()) })
 }

@@ -83,7 +83,7 @@ impl<T: DeserializeOwned + Send + Sync + 'static> Manager<T, Unread> {
     ///
     /// # Errors
     /// Those of [`read`](Manager::read). If a required value is missing, the error says where it can be set. It is
-    /// retryable if an overlay, which may have the value, cannot be reached. A refusal is [reported](Self::report).
+    /// retryable if an optional source, which may have the value, cannot be reached. A refusal is [reported](Self::report).
     ///
     /// # Cancel safety
     /// Safe.
@@ -117,12 +117,15 @@ impl<T: DeserializeOwned + Send + Sync + 'static, State> Manager<T, State> {
         Self { setup, defaults, validator: None, engine: OnceLock::new(), previous_engine: None, state: PhantomData }
     }
 
-    /// Sets the directory of the file `{name}.yaml`. Default: the current directory.
+    /// Sets the directory of the file `{name}.yaml`. Default: the current directory. The directory must exist, and the
+    /// file may be missing. If the directory may be missing too, pass an [optional](crate::FileSource::optional) file as
+    /// the [`source`](Self::source) instead.
     pub fn path(self, path: impl Into<PathBuf>) -> Self {
         self.set_up(|setup| setup.path = path.into())
     }
 
-    /// Stores the configuration in `source` instead of the file.
+    /// Stores the configuration in `source` instead of the file. With a [`path`](Self::path) too, each call fails with
+    /// InvalidArgument.
     pub fn source(self, source: impl Source + 'static) -> Self {
         self.set_up(|setup| setup.source = Some(Arc::new(source)))
     }
@@ -161,8 +164,9 @@ impl<T: DeserializeOwned + Send + Sync + 'static, State> Manager<T, State> {
         self.set_up(|setup| setup.environment_prefix = Some(prefix.to_owned()))
     }
 
-    /// Sets whether the defaults are saved if nothing is stored yet. Default: true. From then on they are stored
-    /// values, and a changed default has no effect.
+    /// Sets whether the defaults are saved by a read that finds nothing stored. Default: false. From then on they are
+    /// stored values, and a changed default has no effect. The directory of a file is created too. If saving fails, for
+    /// example on a read-only file system, the defaults apply anyway.
     pub fn save_defaults(self, save: bool) -> Self {
         self.set_up(|setup| setup.saved_defaults = if save { SavedDefaults::All } else { SavedDefaults::None })
     }

@@ -16,8 +16,16 @@ use crate::config::raw_value::{RawMap, RawValue};
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(super) struct Environment {
     pub(super) values: RawMap,
-    /// The normalized path of each value, and the name of its variable or flag.
-    variables: Vec<(String, String)>,
+    pub(super) variables: VariableNames,
+}
+
+/// The normalized path of each value, and the name of its variable or flag.
+pub(super) type VariableNames = Vec<(String, String)>;
+
+/// The variable or flag for the value at `keys`, or else for the nearest section around it.
+pub(super) fn variable_at<'a>(variables: &'a VariableNames, keys: &[String]) -> Option<&'a str> {
+    let mut paths = (1..=keys.len()).rev().map(|length| normalize_name(&keys[..length].join(".")));
+    paths.find_map(|path| variables.iter().rfind(|(other, _)| *other == path)).map(|(_, name)| name.as_str())
 }
 
 impl Environment {

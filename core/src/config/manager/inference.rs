@@ -61,7 +61,8 @@ pub(super) fn infer_edit<V>(
         );
     }
     let whole_document = without_upper_layer_values(wanted, &snapshot.document, &upper);
-    let whole_document = settings.values_for_empty_base(whole_document, &snapshot.document, snapshot.base.as_deref());
+    let whole_document =
+        settings.values_for_empty_base(whole_document, wanted, &snapshot.document, snapshot.base.as_deref());
     let last_read_document = snapshot.base.as_ref().map(|base| Arc::new(base.to_plain_map()));
     let mut changed = if last_read_document.is_some() {
         leaf_edits(&snapshot.document, wanted)

@@ -9,11 +9,11 @@ use futures_util::future::{FutureExt, select_all};
 use tokio::sync::watch;
 
 use super::candidate::Candidate;
+use super::first_loads::FirstLoads;
 use super::layers::Generation;
 use super::reporting::ReportGuard;
 use super::shared_state::SharedState;
 use super::source_state::SourceState;
-use super::storage::MissingBase;
 use crate::base::error::{Error, ErrorKind, Result};
 use crate::base::escape::escape;
 use crate::config::raw_value::RawMap;
@@ -32,6 +32,7 @@ pub struct Watch<V> {
     sources: Vec<(usize, Box<dyn SourceWatch>)>,
     /// The version of each source's document after the last result of its watch.
     versions: Vec<u64>,
+    first_loads: FirstLoads,
     /// A liveness marker: each `SourceState` has a weak reference to it, to know whether it is still watched.
     alive: Arc<()>,
     /// The merged document that `next` last offered as a candidate, and the generation of the configuration that was
@@ -42,12 +43,13 @@ pub struct Watch<V> {
 
 impl<V: Clone + Send + Sync + 'static> Watch<V> {
     pub(super) fn start(shared: &Arc<SharedState<V>>) -> Result<Self> {
-        let mut sources = Vec::new();
+        let (mut sources, mut first_loads) = (Vec::new(), FirstLoads::new());
         for (index, source) in shared.settings().sources.iter().enumerate() {
             match source.watch() {
                 Ok(watch) => sources.push((index, watch)),
                 Err(error) if error.kind() == ErrorKind::Unsupported => {
                     tracing::debug!(source = source.name(), "this source cannot be watched");
+                    first_loads.add(index);
                 }
                 Err(error) => return Err(error),
             }
@@ -70,13 +72,15 @@ impl<V: Clone + Send + Sync + 'static> Watch<V> {
             updates,
             sources,
             versions,
+            first_loads,
             alive,
             offered: None,
             _reports: shared.report_while_watching(),
         })
     }
 
-    /// Waits for the next configuration that differs from the active one, without a timeout.
+    /// Waits for the next configuration that differs from the active one, without a timeout. There is none until each
+    /// source has answered, or is optional.
     ///
     /// # Errors
     /// Closed after a reset, or when all sources were closed; the watch has ended. Any other error of a source, and
@@ -113,11 +117,15 @@ impl<V: Clone + Send + Sync + 'static> Watch<V> {
                 // The active configuration has changed. It may have been merged before the latest changes of the
                 // sources.
                 _ = self.updates.changed() => continue,
+                loaded = self.first_loads.next(&self.shared) => {
+                    loaded.inspect_err(|error| log_unreadable(&self.shared, error))?;
+                    continue;
+                }
             };
             let (source, _) = self.sources[watch_index];
-            // If the base could not be read before, the defaults were not saved yet.
-            if source == 0 && matches!(&change, Ok(change) if change.document.is_none()) && !self.shared.has_base() {
-                self.shared.load(0, MissingBase::SaveDefaults).await?;
+            let is_missing = matches!(&change, Ok(change) if change.document.is_none());
+            if is_missing && !self.shared.layers().sources()[source].has_answered() {
+                self.first_loads.add(source);
                 continue;
             }
             let outcome = {
@@ -134,13 +142,16 @@ impl<V: Clone + Send + Sync + 'static> Watch<V> {
                     self.sources[watch_index].1 = watch;
                     continue;
                 }
-                let outcome = layers.on_watch_result(source, change);
+                let mut outcome = layers.on_watch_result(source, change);
+                if outcome.is_ok() && layers.sources()[source].deletion().is_some() {
+                    outcome = layers.on_watch_result(source, Err(self.shared.deleted_base(OP)));
+                }
                 self.versions[source] = layers.sources()[source].version();
                 outcome
             };
             if let Err(error) = outcome {
                 if error.kind() != ErrorKind::Closed {
-                    tracing::warn!(error = %escape(&error), name = self.shared.settings().name, "a source of the configuration cannot be read");
+                    log_unreadable(&self.shared, &error);
                     return Err(error);
                 }
                 // The program has closed this source. Returning the error would end the watch, but the other sources
@@ -151,13 +162,19 @@ impl<V: Clone + Send + Sync + 'static> Watch<V> {
     }
 
     fn next_candidate(&mut self) -> Option<Result<Candidate<V>>> {
-        let layers = self.shared.layers();
+        let mut layers = self.shared.layers();
+        if !self.shared.has_required_sources(&layers) {
+            return None;
+        }
         let merged = self.shared.merged(&layers, &layers.base());
         let documents = layers.source_documents();
-        drop(layers);
         let active = self.shared.active();
         if merged == *active.merged {
-            self.shared.layers().mark_applied();
+            // The same values may come from other layers.
+            let stack = self.shared.stack(&layers, &layers.base());
+            layers.set_active_stack(stack);
+            layers.mark_applied();
+            drop(layers);
             // A new line may have changed nothing because it loses against another one.
             self.shared.warn_of_file_mistakes(&documents, &active);
             // The document that was refused is no longer stored.
@@ -166,6 +183,7 @@ impl<V: Clone + Send + Sync + 'static> Watch<V> {
             }
             return None;
         }
+        drop(layers);
         let offer = Some((active.generation, merged));
         if self.offered == offer {
             return None;
@@ -173,6 +191,10 @@ impl<V: Clone + Send + Sync + 'static> Watch<V> {
         self.offered = offer;
         Some(Candidate::read(&self.shared, None))
     }
+}
+
+fn log_unreadable<V: Clone>(shared: &SharedState<V>, error: &Error) {
+    tracing::warn!(error = %escape(error), name = shared.settings().name, "a source of the configuration cannot be read");
 }
 
 /// Why a watch has ended, although the program has not stopped it.

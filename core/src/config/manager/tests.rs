@@ -44,8 +44,8 @@ const SHAPES: [(&str, Shape); 9] = [
 #[derive(Default, Serialize, Deserialize)]
 #[serde(default)]
 struct Typed {
-    sites: std::collections::BTreeMap<String, Json>,
-    texts: std::collections::BTreeMap<String, String>,
+    sites: BTreeMap<String, Json>,
+    texts: BTreeMap<String, String>,
     items: Vec<Json>,
 }
 

@@ -106,11 +106,10 @@ async fn only_the_given_flags_of_clap_override_the_file() {
 }
 
 #[tokio::test]
-async fn durations_have_units_in_variables_flags_and_the_saved_defaults() {
+async fn durations_have_units_in_variables_and_flags() {
     let (mut command, directory) = (program("durations"), tempdir().expect("a directory"));
     command.current_dir(&directory).env("SHOP_IDLE", "500ms").args(["--timeout", "2m"]);
     assert_eq!(output_of(&mut command).await.0, "Settings { timeout: 120s, idle: Some(500ms) }\n");
-    assert!(fs::read_to_string(directory.path().join("shop.yaml")).expect("saved").contains("1m30s"));
     assert!(!command.arg("--timout=1s").output().await.expect("it runs").status.success(), "a mistyped flag");
 }
 

@@ -24,13 +24,13 @@ use crate::config::manager::gocore_etcd_config_manager;
 /// logged. `message` may be NULL; a base with a history records it, and others refuse it. `timeout_ms`: as for
 /// gocore_etcd_config_manager_read.
 ///
-/// Without a timeout, the call can retry for ever while another client keeps saving. In `path`, the index after the
-/// last item of a list adds one.
+/// In `path`, the index after the last item of a list adds one.
 ///
 /// Ownership: borrows `manager`; the caller frees `*err`. Threads: any; blocks, and runs the validator. Errors: those
 /// of any request; INVALID_ARGUMENT if the result is refused, or if the path leads into a scalar or beyond the end of a
-/// list; MALFORMED if the base is not valid YAML; READ_ONLY. After an error the active configuration stays, and
-/// gocore_etcd_error_maybe_applied says whether the value may be stored.
+/// list; MALFORMED if the base is not valid YAML; CONFLICT after 100 attempts in which others have saved first;
+/// NOT_FOUND while a watch keeps the values of a deleted base; READ_ONLY. After an error the active configuration stays,
+/// and gocore_etcd_error_maybe_applied says whether the value may be stored.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_config_manager_set(
     manager: *mut gocore_etcd_config_manager,

@@ -51,9 +51,9 @@ pub(super) fn read(
         report: flag(op, "settings.report", given.report)?,
         report_reasons: flag(op, "settings.report_reasons", given.report_reasons)?,
         saved_defaults: match given.save_defaults {
-            0 => SavedDefaults::All,
-            -1 => SavedDefaults::None,
-            _ => return Err(invalid(op, "settings.save_defaults", "must be 0 or -1")),
+            1 => SavedDefaults::All,
+            0 | -1 => SavedDefaults::None,
+            _ => return Err(invalid(op, "settings.save_defaults", "must be 0, 1 or -1")),
         },
         // The others describe a type of the caller, which JSON does not have.
         ..Setup::default()

@@ -1,6 +1,7 @@
 //! What the handle of a source shares with its managers, watches and calls, and how the last of them frees it.
 
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use gocore_etcd_core::bridge::{Timeout, new_error};
 use gocore_etcd_core::config::engine::CustomSource;
@@ -15,6 +16,7 @@ use crate::common::out;
 pub(crate) struct SourceShared {
     pub(crate) location: Location,
     pub(crate) background: Arc<Background>,
+    pub(crate) is_optional: AtomicBool,
 }
 
 pub(crate) enum Location {
@@ -75,10 +77,11 @@ impl SourceShared {
     }
 
     pub(crate) fn source(&self) -> Box<dyn Source> {
+        let is_optional = self.is_optional.load(Ordering::Relaxed);
         match &self.location {
-            Location::Etcd(source) => Box::new(source.clone()),
-            Location::File(source) => Box::new(source.clone()),
-            Location::Custom(source, _) => Box::new(source.clone()),
+            Location::Etcd(source) => Box::new(source.clone().optional(is_optional)),
+            Location::File(source) => Box::new(source.clone().optional(is_optional)),
+            Location::Custom(source, _) => Box::new(source.clone().optional(is_optional)),
         }
     }
 

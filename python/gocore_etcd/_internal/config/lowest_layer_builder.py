@@ -33,7 +33,7 @@ from gocore_etcd._internal.config.typed import read_field, reader_of
 from gocore_etcd._native import Document, config_is_secret
 
 
-def build_lowest_layer(declared: Any, *, class_environment: bool, save_defaults: bool | None) -> LowestLayer:
+def build_lowest_layer(declared: Any, *, class_environment: bool, save_defaults: bool) -> LowestLayer:
     """Inspect a class or an instance. With ``class_environment``, env values are left to their own layer."""
     return _Builder(declared, class_environment=class_environment).build(save_defaults=save_defaults)
 
@@ -91,17 +91,15 @@ class _Builder:
         self._random: set[KeyPath] = set()
         """The fields that differ between two instances that the class makes of the same inputs."""
 
-    def build(self, *, save_defaults: bool | None) -> LowestLayer:
+    def build(self, *, save_defaults: bool) -> LowestLayer:
         values = self._add_section(self._settings, self._whole, _Position(), [])
         without_missing = dict.fromkeys(self._missing, MISSING)
-        # A saved default would hide a variable that is added for a later start.
-        saves_defaults = not self._classes_with_sources if save_defaults is None else save_defaults
         return LowestLayer(
             document=Document(values),
             supplied=self._supplied,
             fields=[self._fields[path] for path in sorted(self._fields)],
             shapes=shapes_of(self._cls),
-            constants=Document(self._accepted_constants(values) if saves_defaults else {}),
+            constants=Document(self._accepted_constants(values) if save_defaults else {}),
             values=values,
             settings=self._settings,
             is_complete=not self._is_incomplete(self._settings),
@@ -111,7 +109,6 @@ class _Builder:
             derived=self._derived,
             variants=self._variants,
             classes_with_sources=self._classes_with_sources,
-            saves_defaults=saves_defaults,
         )
 
     def _add_section(self, section: Any, written: Values, at: _Position, variants: list[Any]) -> Values:

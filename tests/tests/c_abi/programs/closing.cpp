@@ -90,7 +90,7 @@ static void test_close_ends_the_connections(const etcd::Config &config)
     }
 }
 
-static void pass_over_files(const etcd::Client &client)
+static void pass_over_files()
 {
     etcd::ConfigManagerSettings settings;
     settings.path = (std::filesystem::temp_directory_path() / "settings-XXXXXX").string();
@@ -99,9 +99,6 @@ static void pass_over_files(const etcd::Client &client)
     std::ofstream(settings.path + "/config.yaml") << "port: 1";
     std::ofstream(settings.path + "/config.yml") << "port: 2";
     etcd::ConfigManager::create(settings).read();
-    const auto source = client.config_source("closing");
-    settings.source = &source;
-    const auto with_both = etcd::ConfigManager::create(settings);
     std::filesystem::remove_all(settings.path);
 }
 
@@ -109,7 +106,7 @@ int main(int, char **argv)
 {
     Recorder<std::string> warnings;
     const auto log = etcd::subscribe_log(etcd::LogLevel::warn, [&](const etcd::LogRecord &record) {
-        for (const char *text : {"work still runs", "is not read", "is ignored", "gets no instance"})
+        for (const char *text : {"work still runs", "is not read", "gets no instance"})
             if (record.message.find(text) != std::string::npos)
                 warnings.add(std::string(record.message));
     });
@@ -123,13 +120,12 @@ int main(int, char **argv)
     test_work_that_outlasts_the_wait(etcd::Client::connect(config), other);
     CHECK(warnings.nth(0).find("/elections/slow") != std::string::npos);
 
-    pass_over_files(other);
+    pass_over_files();
     CHECK(warnings.nth(1).find("config.yml") != std::string::npos);
-    CHECK(warnings.nth(2).find("overlays") != std::string::npos);
 
     // This etcd has no TLS, so the view never loads.
     config.endpoints = {"https://" + config.endpoints[0].substr(config.endpoints[0].rfind('/') + 1)};
     config.lazy = true;
     CHECK(!etcd::Client::connect(config).service_view("billing").call());
-    CHECK(warnings.nth(3).find("because the view") != std::string::npos);
+    CHECK(warnings.nth(2).find("because the view") != std::string::npos);
 }

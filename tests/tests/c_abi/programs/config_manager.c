@@ -90,8 +90,10 @@ static void test_read_and_write(void)
     char directory[200];
     gocore_etcd_config_manager_settings settings = settings_of(fresh_directory(directory));
     gocore_etcd_config_source *file = open_file(directory, "app");
-    gocore_etcd_config_manager *manager = new_manager(&settings);
+    gocore_etcd_config_manager *manager;
 
+    settings.save_defaults = 1;
+    manager = new_manager(&settings);
     check_active(manager, "{\"host\":\"a\",\"port\":80}");
     EXPECT(OK, gocore_etcd_config_manager_read(manager, 0, &err));
     check_document(file, "{\"host\":\"a\",\"port\":80}");
@@ -109,6 +111,31 @@ static void test_read_and_write(void)
     gocore_etcd_config_source_free(file);
     free_manager(manager);
     remove_directory(directory, "app");
+}
+
+/* A directory must exist unless its file is optional. A read stores nothing. */
+static void test_missing_directory(void)
+{
+    char directory[200], missing[220];
+    gocore_etcd_config_manager_settings settings = settings_of(NULL);
+    gocore_etcd_config_source *file;
+    gocore_etcd_config_manager *manager;
+    int optional;
+
+    snprintf(missing, sizeof missing, "%s/missing", fresh_directory(directory));
+    settings.source = file = open_file(missing, "app");
+    for (optional = 0; optional < 2; optional++) {
+        EXPECT(OK, gocore_etcd_config_source_set_optional(file, optional, &err));
+        manager = new_manager(&settings);
+        if (optional)
+            EXPECT(OK, gocore_etcd_config_manager_read(manager, 0, &err));
+        else
+            EXPECT(NOT_FOUND, gocore_etcd_config_manager_read(manager, 0, &err));
+        free_manager(manager);
+    }
+    gocore_etcd_config_source_free(file);
+    /* This fails if anything was created. */
+    CHECK(rmdir(directory) == 0);
 }
 
 /* If user_data points to a source, first changes the port through it, as another program would; but only once. */
@@ -136,9 +163,10 @@ static void test_update(void)
     gocore_etcd_config_manager_settings settings = settings_of(fresh_directory(directory));
     gocore_etcd_config_source *file = open_file(directory, "app"), *rival_source = file;
     gocore_etcd_config_manager *manager;
+    char *origins;
 
     /* Overrides have precedence over the environment, and that over the defaults, which are not saved. */
-    settings.save_defaults = -1;
+    settings.save_defaults = -1; /* as programs for 0.15 turn it off */
     settings.overrides = "{\"host\":\"c\"}";
     settings.environment = 1;
     settings.environment_prefix = "GOCORE_ETCD_TEST";
@@ -149,6 +177,9 @@ static void test_update(void)
     CHECK(gocore_etcd_config_manager_age(manager) == -1);
     EXPECT(OK, gocore_etcd_config_manager_read(manager, 0, &err));
     check_active(manager, "{\"host\":\"c\",\"port\":83}");
+    origins = gocore_etcd_config_manager_origins(manager);
+    CHECK(strcmp(origins, "{\"host\":\"override\",\"port\":\"GOCORE_ETCD_TEST_PORT\"}") == 0);
+    gocore_etcd_string_free(origins);
     CHECK(gocore_etcd_config_manager_age(manager) >= 0);
     free_manager(manager);
 
@@ -389,6 +420,7 @@ int main(int argc, char **argv)
     CHECK(argc > 1);
     record_init(&done);
     test_read_and_write();
+    test_missing_directory();
     test_update();
     test_async_calls();
     test_free_inside_a_callback();

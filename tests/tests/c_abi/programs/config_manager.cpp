@@ -120,6 +120,7 @@ static void test_start_with_last_accepted(char **argv)
         const auto source = client.config_source("last-accepted");
         source.save(stored);
         auto settings = settings_of(directory);
+        settings.path.clear();
         settings.source = &source;
         settings.start_with_last_accepted = true;
         const auto manager = etcd::ConfigManager::create(settings);
@@ -145,6 +146,7 @@ static void test_reports(const etcd::Client &client)
     const Directory directory;
     const auto source = client.config_source("reported");
     auto settings = settings_of(directory);
+    settings.path.clear();
     settings.source = &source;
     settings.report = true;
     source.save(R"({"port": 0})");
@@ -177,11 +179,21 @@ static void test_reports(const etcd::Client &client)
     report_with(client, R"("reason":"port 1 is taken")");
 }
 
+static void a_read_saves_the_defaults_only_if_the_program_asks()
+{
+    const Directory directory;
+    auto settings = settings_of(directory);
+    etcd::ConfigManager::create(settings).read();
+    CHECK(std::filesystem::is_empty(directory.path()));
+    settings.save_defaults = true;
+    etcd::ConfigManager::create(settings).read();
+    CHECK(std::filesystem::exists(directory.path() + "/app.yaml"));
+}
+
 static void test_update()
 {
     const Directory directory;
     auto settings = settings_of(directory);
-    settings.save_defaults = false;
     setenv("GOCORE_ETCD_TEST_PORT", "82", 1);
     auto manager = etcd::ConfigManager::create(settings, "GOCORE_ETCD_TEST");
     // The age is how long a newer configuration may have existed. It is empty before the first read.
@@ -189,6 +201,7 @@ static void test_update()
     manager.read();
     unsetenv("GOCORE_ETCD_TEST_PORT");
     CHECK(manager.get() == R"({"host":"a","port":82})" && manager.age());
+    CHECK(manager.origins() == R"({"host":"default","port":"GOCORE_ETCD_TEST_PORT"})");
     std::string seen;
     manager.update([&](std::string_view json) {
         seen = json;
@@ -247,7 +260,6 @@ static void an_override_for_a_string_stays_as_it_was_written()
 {
     etcd::ConfigManagerSettings settings;
     settings.name = "overridden";
-    settings.save_defaults = false;
     settings.defaults = R"({"version": "", "ratio": 0.5})";
     settings.overrides = R"({"version": 1.10, "ratio": 1.10})";
     const auto manager = etcd::ConfigManager::create(settings);
@@ -359,6 +371,7 @@ int main(int argc, char **argv)
     CHECK(argc > 1);
     test_read_and_write();
     test_start_with_last_accepted(argv);
+    a_read_saves_the_defaults_only_if_the_program_asks();
     test_update();
     one_value_is_set_repaired_and_removed();
     an_update_fails_if_its_function_throws();

@@ -11,6 +11,7 @@
 
 /* A valid value of each enumeration that is a parameter. */
 #define VALID_LEVEL GOCORE_ETCD_LOG_INFO
+#define VALID_OPTIONAL 1
 
 /* Fails if the call returns INTERNAL or refuses an argument. If `may_refuse` is set, it may refuse arguments. */
 #define ACCEPTED(may_refuse, call)                                                                                     \

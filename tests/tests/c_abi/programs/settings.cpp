@@ -83,7 +83,6 @@ static void strings_without_a_default_are_read_as_they_were_written()
 {
     etcd::ConfigManagerSettings settings;
     settings.defaults = R"({"pins": []})";
-    settings.save_defaults = false;
     const auto manager = etcd::ConfigManager::create(settings);
     const char *argv[] = {"app", "--pins", "[0123, 1.10, NO]"};
     manager.parse_args(3, argv, {});
@@ -122,7 +121,7 @@ static void a_custom_source_is_followed_through_an_outage_and_destroyed()
         const auto changes = manager.on_change([&](auto, std::string_view json) { reported.add(std::string(json)); });
         const auto errors = manager.on_error([&](const etcd::Error &error) { reported.add(error.what()); });
         manager.start_watch();
-        CHECK(source.load().json == manager.get());
+        CHECK(thrown_by([&] { return source.load(); }) == GOCORE_ETCD_STATUS_NOT_FOUND);
         store->set("sealed"), source.notify();
         CHECK(contains(reported.nth(0), "the store is sealed") && contains(reported.nth(0), "vault"));
         CHECK(manager.last_error().status() == GOCORE_ETCD_STATUS_UNAVAILABLE);

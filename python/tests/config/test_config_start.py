@@ -1,0 +1,64 @@
+"""A read stores nothing, a program starts only with the sources that it names, and each value has an origin."""
+
+import pytest
+
+from gocore_etcd import Client, EtcdError, FileSource, InvalidArgumentError, NotFoundError, UnavailableError, config
+from support.async_adapter import each_api
+from support.helpers import reserved_port
+
+
+class Sealed(config.CustomSource):
+    def load(self):
+        raise ConnectionError
+
+
+@each_api
+def test_a_read_stores_no_default(make_manager, config_dir):
+    assert make_manager({"password": "hush"}).read() == {"password": "hush"}
+    assert not config_dir.file.exists()
+
+
+@each_api
+def test_a_custom_overlay_must_answer_unless_it_is_optional(make_manager):
+    source = Sealed()
+    with pytest.raises(UnavailableError, match=r"`optional`.*`cache_dir`"):
+        make_manager({"port": 1}, overlays=[source]).read()
+    source.optional = True
+    assert make_manager({"port": 1}, overlays=[source]).read() == {"port": 1}
+
+
+def test_an_overlay_in_etcd_must_answer_unless_it_is_optional(make_manager):
+    with reserved_port() as port, Client(f"127.0.0.1:{port.getsockname()[1]}", lazy=True) as client:
+        with pytest.raises(EtcdError, match="`optional`") as caught:
+            make_manager({"port": 1}, overlays=[client.config_source("app", timeout=0.2)]).read()
+        assert caught.value.retryable
+        optional = client.config_source("app", optional=True, timeout=0.2)
+        assert make_manager({"port": 1}, overlays=[optional]).read() == {"port": 1}
+
+
+def test_a_directory_must_exist_unless_its_file_is_optional(tmp_path):
+    missing = tmp_path / "ect"
+    with pytest.raises(NotFoundError, match="no directory"):
+        config.Manager("app", {"port": 1}, path=missing).read()
+    assert config.Manager("app", {"port": 1}, source=FileSource(missing, "app", optional=True)).read() == {"port": 1}
+    assert not missing.exists()
+
+
+def test_a_path_beside_a_source_is_refused(tmp_path):
+    with pytest.raises(InvalidArgumentError, match="path"):
+        config.Manager("app", {}, path=tmp_path, source=FileSource(tmp_path, "app"))
+
+
+@each_api
+def test_origins_name_the_layer_of_each_field(make_manager, config_dir, monkeypatch):
+    config_dir.write("ratio: 0.1\nmaxsize: 1\n")
+    monkeypatch.setenv("APP_MAX_SIZE", "4")
+    settings = make_manager(environment=True, overrides={"server.port": 5})
+    settings.read()
+    assert settings.origins() == {
+        "level": "default",
+        "max_size": "APP_MAX_SIZE",
+        "ratio": str(config_dir.file),
+        "server.hosts": "default",
+        "server.port": "override",
+    }

@@ -1,0 +1,57 @@
+//! A watching manager keeps the values of a deleted base, says so, and refuses writes that would reset them.
+
+use std::fs;
+use std::time::Duration;
+
+use gocore_etcd_core::config::{Document, Manager};
+use gocore_etcd_core::{ErrorKind, Range};
+use gocore_etcd_tests::fixtures::client_of;
+use gocore_etcd_tests::{Server, eventually};
+
+use crate::fixtures::{Directory, HandlerCalls, Settings, WAIT_TIMEOUT, manager, settings};
+
+/// Starts to watch a base with the port 1, deletes it, and checks what the manager does.
+async fn assert_kept_after(manager: &Manager<Settings>, delete: impl AsyncFnOnce()) {
+    let calls = HandlerCalls::of(manager);
+    manager.start_watch().await.expect("watch");
+    assert_eq!(calls.next().await, "80 -> 1");
+    delete().await;
+    let reported = calls.next().await;
+    assert!(reported.contains("deleted") && reported.contains("`read`"), "{reported}");
+    assert_eq!(manager.last_error().expect("a problem").kind(), ErrorKind::NotFound);
+    assert!(manager.age() > Some(Duration::ZERO));
+    let errors = [
+        manager.set("host", "b").await.err(),
+        manager.unset("host").await.err(),
+        manager.update(|_| settings("b", 1)).await.err(),
+        manager.write(settings("b", 1)).await.err(),
+    ];
+    assert_eq!(errors.map(|error| error.map(|error| error.kind())), [Some(ErrorKind::NotFound); 4]);
+    assert_eq!(*manager.get(), settings("a", 1));
+}
+
+#[tokio::test]
+async fn a_deleted_file_is_a_problem_until_a_read_applies_the_deletion() {
+    let directory = Directory::with("server: {port: 1}");
+    let (manager, file) = (manager(settings("a", 80)).path(directory.path()), directory.path().join("app.yaml"));
+    assert_kept_after(&manager, async || fs::remove_file(&file).expect("removed")).await;
+    assert!(!file.exists());
+    assert_eq!(*manager.read().await.expect("read"), settings("a", 80));
+    assert!(manager.last_error().is_none());
+    manager.set("host", "b").await.expect("set");
+    assert_eq!(directory.read(), "host: b\n");
+}
+
+#[tokio::test]
+async fn a_deleted_configuration_is_a_problem_until_it_is_stored_again() {
+    let server = Server::plain().await;
+    let client = client_of(&server).await;
+    let (source, keys) = (client.config_source("app").expect("a source"), Range::prefix("/go-core/config/app/"));
+    let document = Document::from_yaml("server: {port: 1}").expect("YAML");
+    source.save(&document).await.expect("save");
+    let manager = manager(settings("a", 80)).source(source.clone());
+    assert_kept_after(&manager, async || _ = client.kv().delete(keys.clone()).await.expect("delete")).await;
+    assert_eq!(client.kv().list(keys).await.expect("list").count, 0);
+    source.save(&document).await.expect("save");
+    eventually(WAIT_TIMEOUT, "the problem ends", async || manager.last_error().is_none().then_some(())).await;
+}
