@@ -1,8 +1,9 @@
 //! How the report of a running program is printed.
 
+use std::collections::BTreeMap;
 use std::fmt;
 
-use gocore_etcd_core::config::engine::{Report, ReportState};
+use gocore_etcd_core::config::engine::{Report, ReportState, SourceProblem};
 use serde::{Serialize, Serializer};
 
 /// What an instance has done with a document: what its report says, or what follows from the lack of one.
@@ -69,22 +70,41 @@ pub(super) struct Instance {
     pub(super) state: State,
     refused: Vec<String>,
     pub(super) hidden: Vec<String>,
+    /// The layer that hides each of these paths, if the report says so.
+    hidden_by: BTreeMap<String, String>,
+    pub(super) problems: Vec<SourceProblem>,
     pub(super) unknown: Vec<String>,
     reason: String,
-    /// Whether it has refused at its start, and does not watch.
+    /// Whether it has failed at its start, and does not watch.
     stopped: bool,
 }
 
 impl Instance {
     pub(super) fn new(report: &Report) -> Self {
         let Report { id, host, program, pid, state, refused, hidden, unknown, reason, stopped, .. } = report.clone();
-        Self { id, host, program, pid, state: state.into(), refused, hidden, unknown, reason, stopped }
+        let layers = hidden.iter().cloned().zip(report.hidden_by.iter().cloned());
+        let hidden_by = layers.filter(|(_, layer)| !layer.is_empty()).collect();
+        let problems = report.problems.clone();
+        Self {
+            id,
+            host,
+            program,
+            pid,
+            state: state.into(),
+            refused,
+            hidden,
+            hidden_by,
+            problems,
+            unknown,
+            reason,
+            stopped,
+        }
     }
 
     /// An instance whose report is about another document than the one in question.
     pub(super) fn without_decision(report: &Report, state: State) -> Self {
-        let (refused, hidden, unknown, reason) = Default::default();
-        Self { state, refused, hidden, unknown, reason, ..Self::new(report) }
+        let (refused, hidden, hidden_by, unknown, reason) = Default::default();
+        Self { state, refused, hidden, hidden_by, unknown, reason, ..Self::new(report) }
     }
 
     /// An instance that has skipped the document in question for a later one.
@@ -99,10 +119,17 @@ impl Instance {
 
     /// What there is to say besides the state.
     pub(super) fn details(&self) -> Vec<String> {
+        let with_layer = |path: &String| match self.hidden_by.get(path) {
+            Some(layer) => format!("{path} ({layer})"),
+            None => path.clone(),
+        };
+        let hidden: Vec<_> = self.hidden.iter().map(with_layer).collect();
+        let unreadable: Vec<_> = self.problems.iter().map(|it| format!("{} ({})", it.source, it.kind)).collect();
         let details = [
             self.refused.join(", "),
             self.reason.clone(),
-            if self.hidden.is_empty() { String::new() } else { format!("hides {}", self.hidden.join(", ")) },
+            if unreadable.is_empty() { String::new() } else { format!("cannot read {}", unreadable.join(", ")) },
+            if hidden.is_empty() { String::new() } else { format!("hides {}", hidden.join(", ")) },
             if self.unknown.is_empty() { String::new() } else { format!("does not know {}", self.unknown.join(", ")) },
             if self.stopped { "did not start".to_owned() } else { String::new() },
         ];

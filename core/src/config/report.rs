@@ -20,10 +20,12 @@ pub use self::rollout::{Outcome, Rollout, Target};
 
 /// How many paths a list has at most.
 const MAX_PATHS: usize = 32;
+/// How many sources with problems a report names at most.
+const MAX_PROBLEMS: usize = 6;
 /// How many characters a path or a name has at most, and how many a reason has.
 const MAX_NAME: usize = 200;
 const MAX_REASON: usize = 1000;
-/// A longer value is not parsed. Ours are shorter, even if each character takes four bytes.
+/// A longer value is not parsed. Without `hidden_by`, ours are shorter, even if each character takes four bytes.
 const MAX_SIZE: usize = 64 << 10;
 
 /// What one running manager has done with a configuration. The texts are short and have no control characters.
@@ -49,11 +51,16 @@ pub struct Report {
     pub refused: Vec<String>,
     /// The paths of the document at which a higher layer sets the value.
     pub hidden: Vec<String>,
+    /// The name of that layer for each of these paths, in the same order. Empty in the reports of version 0.15,
+    /// and in one that would be too long.
+    pub hidden_by: Vec<String>,
+    /// The sources of the manager that cannot be read. They do not change `state`.
+    pub problems: Vec<SourceProblem>,
     /// The paths of the document for which the program has no field. Empty if the document was refused.
     pub unknown: Vec<String>,
     /// The text of the validator or the handler, if the program sends it.
     pub reason: String,
-    /// Whether the manager has refused at its start, and so does not watch.
+    /// Whether the manager has failed at its start, and so does not watch.
     pub stopped: bool,
     /// Whether the manager sets `ended` before it removes its report. Those of version 0.4 do not.
     pub announces_end: bool,
@@ -65,6 +72,16 @@ pub struct Report {
     pub mod_revision: i64,
 }
 
+/// A source that a manager cannot read. It lacks the text of the error, which may quote a value.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize, Serialize)]
+#[serde(default)]
+pub struct SourceProblem {
+    /// The name of the source.
+    pub source: String,
+    /// The kind of the error, such as `malformed`.
+    pub kind: String,
+}
+
 /// What a manager has done with a document.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum ReportState {
@@ -74,7 +91,7 @@ pub enum ReportState {
     Refused,
     /// It is active, but a change handler has failed.
     Failed,
-    /// The manager watches, but has not decided on any document yet.
+    /// The manager has not decided on any document yet.
     Starting,
     /// The report cannot be read, or has a state of a later version.
     #[default]
@@ -116,6 +133,10 @@ struct Record {
     #[serde(skip_serializing_if = "Vec::is_empty")]
     hidden: Vec<String>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
+    hidden_by: Vec<String>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    problems: Vec<SourceProblem>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
     unknown: Vec<String>,
     #[serde(skip_serializing_if = "String::is_empty")]
     reason: String,
@@ -127,8 +148,8 @@ impl Report {
     /// Reads any key. `id` is its last part.
     pub(super) fn read(id: String, kv: &KeyValue) -> Self {
         let record = (kv.value.len() <= MAX_SIZE).then(|| serde_json::from_slice(&kv.value).ok());
-        let Record { process, digest, revision, state, refused, hidden, unknown, reason, stopped, ended } =
-            record.flatten().unwrap_or_default();
+        let record: Record = record.flatten().unwrap_or_default();
+        let Record { process, digest, revision, state, refused, hidden, unknown, reason, stopped, ended, .. } = record;
         let known = [ReportState::Applied, ReportState::Refused, ReportState::Failed, ReportState::Starting];
         Self {
             id,
@@ -142,6 +163,8 @@ impl Report {
             state: known.into_iter().find(|known| known.as_str() == state).unwrap_or_default(),
             refused: shortened_paths(&refused),
             hidden: shortened_paths(&hidden),
+            hidden_by: shortened_paths(&record.hidden_by),
+            problems: shortened_problems(&record.problems),
             unknown: shortened_paths(&unknown),
             reason: shortened(&reason, MAX_REASON),
             stopped,
@@ -154,19 +177,24 @@ impl Report {
 
     /// The value of the key, with `process` as the sender.
     pub(super) fn to_value(&self, process: &Process) -> Vec<u8> {
-        let record = Record {
+        let mut record = Record {
             process: process.clone(),
             digest: self.digest.clone(),
             revision: self.revision,
             state: self.state.as_str().to_owned(),
             refused: shortened_paths(&self.refused),
             hidden: shortened_paths(&self.hidden),
+            hidden_by: shortened_paths(&self.hidden_by),
+            problems: shortened_problems(&self.problems),
             unknown: shortened_paths(&self.unknown),
             reason: shortened(&self.reason, MAX_REASON),
             stopped: self.stopped,
             // The report of a manager that did not start is left to expire.
             ended: (!self.stopped).then_some(false),
         };
+        if serde_json::to_vec(&record).is_ok_and(|value| value.len() > MAX_SIZE) {
+            record.hidden_by.clear();
+        }
         serde_json::to_vec(&record).unwrap_or_default()
     }
 }
@@ -183,6 +211,14 @@ fn shortened(text: &str, max: usize) -> String {
 
 fn shortened_paths(paths: &[String]) -> Vec<String> {
     paths.iter().take(MAX_PATHS).map(|path| shortened(path, MAX_NAME)).collect()
+}
+
+fn shortened_problems(problems: &[SourceProblem]) -> Vec<SourceProblem> {
+    let short = |SourceProblem { source, kind }: &SourceProblem| SourceProblem {
+        source: shortened(source, MAX_NAME),
+        kind: shortened(kind, MAX_NAME),
+    };
+    problems.iter().take(MAX_PROBLEMS).map(short).collect()
 }
 
 /// The digest of a stored document. Detects changes and damage, but is no protection against somebody who may write.

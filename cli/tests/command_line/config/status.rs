@@ -1,6 +1,10 @@
 //! `gocore-etcd config status`
 
-use gocore_etcd_tests::Proxy;
+use std::fs;
+
+use gocore_etcd_core::config::{Document, FileSource};
+use gocore_etcd_tests::fixtures::WAIT_TIMEOUT;
+use gocore_etcd_tests::{Proxy, eventually};
 use serde_json::{Value, json};
 
 use super::instances::{instance, states, unstarted_instance};
@@ -67,4 +71,78 @@ async fn a_watch_of_the_status_prints_each_change() {
 
     shell.client.kv().put(shell.client.key([".gocore-status", "app", "x"]), b"\xff").await.unwrap();
     assert_eq!(next().await, json!(["added", null, "unknown", []]));
+}
+
+/// Waits until the only report about `app` has a source with a problem, or has none.
+async fn until_problem(shell: &Shell, has_problem: bool) {
+    eventually(WAIT_TIMEOUT, "the report", async || {
+        let reports = shell.client.kv().list(shell.reports("app")).await.ok()?;
+        (String::from_utf8_lossy(&reports.kvs.first()?.value).contains("problems") == has_problem).then_some(())
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn a_file_that_cannot_be_read_fails_the_status_but_no_good_change() {
+    let (shell, directory) = (Shell::open().await, tempfile::tempdir().unwrap());
+    let file = directory.path().join("local.yaml");
+    shell.config(&["set", "app", "limit", "5"], 0).await;
+    let manager = unstarted_instance(&shell.client, &["app"], 10);
+    let manager = manager.overlay(FileSource::new(directory.path(), "local").unwrap());
+    manager.start_watch().await.unwrap();
+    fs::write(&file, "password: [hush").unwrap();
+    until_problem(&shell, true).await;
+    let problem = format!("cannot read {} (malformed)", file.display());
+    let status = shell.config(&["status", "app"], 1).await.out;
+    assert!(status.contains(&problem) && status.contains("applied") && !status.contains("hush"), "{status}");
+    let change = shell.config(&["set", "app", "limit", "6", "--wait", "--rollback-if-refused"], 0).await;
+    assert!(change.err.contains(&problem), "{}", change.err);
+    assert_eq!(manager.get().limit, 6);
+
+    fs::write(&file, "{}").unwrap();
+    until_problem(&shell, false).await;
+    shell.config(&["status", "app"], 0).await;
+}
+
+#[tokio::test]
+async fn a_start_that_fails_for_a_file_is_listed_but_refuses_no_change() {
+    let (shell, directory) = (Shell::open().await, tempfile::tempdir().unwrap());
+    shell.config(&["set", "app", "limit", "5"], 0).await;
+    let _running = instance(&shell.client, &["app"], 10).await;
+    shell.until_reports("app", 1).await;
+    let file = FileSource::new(directory.path().join("missing"), "local").unwrap();
+    unstarted_instance(&shell.client, &["app"], 10).overlay(file).start_watch().await.expect_err("no directory");
+    let is_left = async || (shell.client.kv().list(shell.reports("app")).await.ok()?.count == 2).then_some(());
+    eventually(WAIT_TIMEOUT, "its report", is_left).await;
+    let status = shell.config(&["status", "app"], 1).await.out;
+    assert!(status.contains("local.yaml (not found); did not start"), "{status}");
+    shell.config(&["set", "app", "limit", "6", "--wait", "--bake", "1s", "--rollback-if-refused"], 0).await;
+}
+
+#[tokio::test]
+async fn the_status_names_the_layer_that_hides_a_value() {
+    let shell = Shell::open().await;
+    shell.config(&["set", "app", "limit", "5"], 0).await;
+    shell.config(&["set", "canary", "limit", "6"], 0).await;
+    let overridden = unstarted_instance(&shell.client, &["app", "canary"], 10);
+    let overridden = overridden.overrides(Document::from_yaml("limit: 7").unwrap());
+    overridden.start_watch().await.unwrap();
+    let _canary = instance(&shell.client, &["app", "canary"], 10).await;
+    shell.until_reports("app", 2).await;
+    let status = shell.config(&["status", "app"], 0).await.out;
+    let canary = format!("hides limit ({})", shell.client.key(["config", "canary"]));
+    assert!(status.contains("hides limit (override)") && status.contains(&canary), "{status}");
+}
+
+#[tokio::test]
+async fn a_deletion_says_that_instances_keep_their_values_and_the_status_fails() {
+    let shell = Shell::open().await;
+    shell.config(&["set", "app", "limit", "5"], 0).await;
+    let _instance = instance(&shell.client, &["app"], 10).await;
+    shell.until_reports("app", 1).await;
+    let warning = shell.config(&["delete", "app"], 0).await.err;
+    assert!(warning.contains("1 instances report on app") && warning.contains("import app -"), "{warning}");
+    until_problem(&shell, true).await;
+    let status = shell.config(&["status", "app", "--json"], 1).await.json();
+    assert_eq!((&status[0]["state"], &status[0]["problems"][0]["kind"]), (&json!("refused"), &json!("not found")));
 }

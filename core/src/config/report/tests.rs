@@ -34,6 +34,28 @@ fn the_released_format_is_read_and_written() {
 }
 
 #[test]
+fn version_0_15_reads_a_report_with_problems_and_hiding_layers() {
+    /// The fields that 0.15.0 needs for a verdict, with their types there. It ignores unknown ones.
+    #[derive(Debug, PartialEq, Deserialize)]
+    struct Released {
+        digest: String,
+        revision: i64,
+        state: String,
+        hidden: Vec<String>,
+        ended: Option<bool>,
+    }
+    let problems = vec![SourceProblem { source: "app.yaml".to_owned(), kind: "malformed".to_owned() }];
+    let (hidden, hidden_by) = (vec!["pool".to_owned()], vec!["APP_POOL".to_owned()]);
+    let ours = Report { hidden: hidden.clone(), hidden_by, problems, ..applied("a", "new", 10) };
+    let value = ours.to_value(&Process::current());
+    let released = Released { digest: "new".into(), revision: 10, state: "applied".into(), hidden, ended: Some(false) };
+    assert_eq!(serde_json::from_slice::<Released>(&value).expect("a report"), released);
+    assert_eq!(MAX_SIZE, 64 << 10, "0.15.0 parses no longer report");
+    let ended = read(marked_as_ended(&value));
+    assert_eq!((ended.hidden_by, ended.problems), (ours.hidden_by, ours.problems));
+}
+
+#[test]
 fn only_a_report_that_says_so_announces_its_end() {
     let running = applied("a", "new", 10).to_value(&Process::current());
     let signs = |value: Vec<u8>| Some(read(value)).map(|it| (it.announces_end, it.ended, it.state));
@@ -61,8 +83,11 @@ fn texts_are_short_and_cannot_control_a_terminal() {
     assert_eq!((&*report.host, report.reason.chars().count(), report.hidden.len()), ("a [2J ", MAX_REASON, MAX_PATHS));
 
     let (long, many) = ("𝄞".repeat(5000), vec!["𝄞".repeat(5000); 100]);
-    let largest = Report { reason: long, hidden: many.clone(), refused: many, ..applied("a", "new", 10) };
-    assert_eq!(read(largest.to_value(&Process::current())).state, ReportState::Applied);
+    let problems = vec![SourceProblem { source: long.clone(), kind: "permission denied".to_owned() }; 100];
+    let (hidden, hidden_by) = (many.clone(), many.clone());
+    let largest = Report { reason: long, hidden, hidden_by, problems, refused: many, ..applied("a", "new", 10) };
+    let largest = read(largest.to_value(&Process::current()));
+    assert_eq!((largest.state, largest.problems.len()), (ReportState::Applied, MAX_PROBLEMS));
 }
 
 #[test]
