@@ -8,7 +8,7 @@ import random
 from typing import TYPE_CHECKING, Final, TypeVar
 
 from gocore_etcd._election import AGAIN, Again
-from gocore_etcd._errors import ClosedError, EtcdError, LostError, WrongContextError
+from gocore_etcd._errors import ClosedError, DeadlineExceededError, EtcdError, LostError, WrongContextError
 from gocore_etcd._internal.shared.log import emit
 
 if TYPE_CHECKING:
@@ -73,6 +73,8 @@ def is_only_loss(error: BaseException) -> bool:
 
 
 def _is_outage(error: BaseException) -> bool:
+    if isinstance(error, DeadlineExceededError) and error.maybe_applied:
+        return True  # A write got no answer. If the call's own timeout has ended it, the core has not marked that.
     return isinstance(error, EtcdError) and error._is_outage  # noqa: SLF001
 
 
