@@ -76,7 +76,7 @@ pub extern "C" fn gocore_etcd_client_connect(
         config.validate()?;
         let executor =
             if dispatched { CallbackExecutor::Dispatch(Arc::new(Queue::new(op)?)) } else { CallbackExecutor::Threads };
-        let runtime = Runtime::shared(op)?;
+        let runtime = Runtime::with_io(op)?;
         let client = wait(&runtime, op, Timeout::Never, CancelToken::new(), runtime.clone().connect(config))?;
         let prefix = CString::new(client.prefix()).unwrap_or_default();
         let background = Background::new(runtime.for_client(&client), executor);

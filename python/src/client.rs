@@ -200,11 +200,11 @@ impl From<Settings> for ClientConfig {
 pub(crate) fn client_connect(py: Python<'_>, settings: Settings) -> PyResult<Operation> {
     let op = "client.connect";
     catch_errors(py, op, || {
-        let runtime = Runtime::shared(op)?;
+        let runtime = Runtime::with_io(op)?;
         let connecting = runtime.clone().connect(settings.into());
         let client_runtime = runtime.clone();
         Ok(Operation::prepare(&runtime, Call::read(op, USE_DEFAULT_TIMEOUT), connecting, |py, client| {
-            let runtime = client_runtime.for_client(&client);
+            let runtime = client_runtime.for_client(&client).into_weak();
             let connection = Connection { client, runtime, is_closing: AtomicBool::new(false) };
             Client(ForkGuarded::new(Arc::new(connection))).into_py_any(py)
         }))
@@ -224,7 +224,9 @@ pub(crate) fn client_close(py: Python<'_>, client: &Client, timeout_ns: Option<i
         }
     };
     catch_errors(py, op, || {
-        client.connection(op)?.is_closing.store(true, Ordering::Relaxed);
-        Ok(client.prepare(Call::read(op, None), close, |py, ()| Ok(py.None()))?.detached())
+        let Connection { client, runtime, is_closing } = &**client.connection(op)?;
+        is_closing.store(true, Ordering::Relaxed);
+        let limit = if let Timeout::After(timeout) = timeout { timeout } else { Duration::MAX };
+        Ok(Operation::prepare_close(runtime, Call::read(op, None), limit, close(client.clone())))
     })
 }

@@ -143,7 +143,7 @@ impl Operation {
         let (cancel_token, with_known_causes) = (cancel.0.clone(), runtime.known_causes());
         let write = writes.then(|| {
             Arc::new(RunningWrite {
-                cancelled_writes: runtime.cancelled_writes().clone(),
+                cancelled_writes: Runtime::cancelled_writes().clone(),
                 once_cancelled: OnceLock::new(),
             })
         });

@@ -5,12 +5,12 @@
 //! as a configuration in a file, has its own.
 
 use std::sync::atomic::{AtomicUsize, Ordering};
-use std::sync::{Arc, PoisonError, RwLock};
-use std::time::Duration;
+use std::sync::{Arc, OnceLock, PoisonError, RwLock};
+use std::time::{Duration, Instant};
 
 use futures_util::FutureExt;
 use gocore_etcd_core::bridge::{
-    CancelToken, ForkGuarded, PerProcess, Runtime, ThreadJoiner, Timeout, happens_before, new_error,
+    CancelToken, ForkGuarded, PerProcess, Runtime, ThreadJoiner, Timeout, allow_signals, happens_before, new_error,
 };
 use gocore_etcd_core::{ErrorKind, Result};
 use tokio::sync::watch;
@@ -87,15 +87,25 @@ impl Background {
         }
     }
 
-    /// For a client that was closed: lets its runtime end. If nothing else uses the library, waits until its threads
-    /// have ended, so that tools such as valgrind find none at the end of the program.
+    /// For a client that was closed: lets its runtime end, and waits for that unless something else needs it. If
+    /// nothing else uses the library, also waits until its threads have ended, so that tools such as valgrind find none
+    /// at the end of the program.
     pub(crate) fn end_threads(&self, joiner: ThreadJoiner, timeout: Timeout) {
-        drop(self.running.write().unwrap_or_else(PoisonError::into_inner).take());
+        let running = self.running.write().unwrap_or_else(PoisonError::into_inner).take();
         let timeout = match timeout {
             Timeout::After(timeout) => timeout.min(THREADS_TIMEOUT),
             Timeout::Default | Timeout::Never => THREADS_TIMEOUT,
         };
-        joiner.join_all(timeout, || RUNTIME_GUARDS.get().load(Ordering::Relaxed) == 0 && try_stop_pool());
+        let began = Instant::now();
+        if let Some(runtime) = running.map(|running| running.0.clone()) {
+            let ended = Arc::new(OnceLock::new());
+            let report = ended.clone();
+            runtime.after_end(timeout, move || *report.get_or_init(|| ()));
+            allow_signals(|| ended.wait());
+        }
+        joiner.join_all(timeout.saturating_sub(began.elapsed()), || {
+            RUNTIME_GUARDS.get().load(Ordering::Relaxed) == 0 && try_stop_pool()
+        });
     }
 
     /// Runs `work` on the runtime and blocks until it ends.

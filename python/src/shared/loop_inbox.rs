@@ -20,6 +20,9 @@ use crate::shared::operation::Operation;
 /// Answers that the loop has not taken, and work that it has not started. `read_end` is readable while there are any.
 pub(crate) struct SharedInbox {
     state: Mutex<State>,
+}
+
+struct Sockets {
     /// Watched by the loop.
     read_end: UnixStream,
     write_end: UnixStream,
@@ -27,6 +30,8 @@ pub(crate) struct SharedInbox {
 
 #[derive(Default)]
 struct State {
+    /// None once the [`Inbox`] is gone.
+    sockets: Option<Sockets>,
     answers: Vec<(u64, Answer)>,
     postponed: Vec<(Runtime, Work)>,
     is_signalled: bool,
@@ -38,7 +43,7 @@ impl SharedInbox {
         let (read_end, write_end) = UnixStream::pair()?;
         read_end.set_nonblocking(true)?;
         write_end.set_nonblocking(true)?;
-        Ok(Self { state: Mutex::default(), read_end, write_end })
+        Ok(Self { state: Mutex::new(State { sockets: Some(Sockets { read_end, write_end }), ..State::default() }) })
     }
 
     /// Adds an answer or work, and wakes the loop. After `close` it is dropped.
@@ -51,7 +56,7 @@ impl SharedInbox {
             return;
         }
         list(&mut state).push(new);
-        self.signal(&mut state);
+        Self::signal(&mut state);
     }
 
     /// Starts the postponed work and returns the answers that have arrived. `read_end` stays readable.
@@ -67,7 +72,7 @@ impl SharedInbox {
     fn clear_fd_if_empty(&self) {
         let mut state = self.state();
         if state.is_signalled && state.answers.is_empty() && state.postponed.is_empty() {
-            self.clear_signal(&mut state);
+            Self::clear_signal(&mut state);
         }
     }
 
@@ -76,23 +81,23 @@ impl SharedInbox {
         state.is_closed = true;
         let discarded = (mem::take(&mut state.answers), mem::take(&mut state.postponed));
         if state.is_signalled {
-            self.clear_signal(&mut state);
+            Self::clear_signal(&mut state);
         }
         drop(state);
         drop(discarded);
     }
 
     /// Makes `read_end` readable, which wakes the event loop.
-    fn signal(&self, state: &mut State) {
+    fn signal(state: &mut State) {
         if !state.is_signalled {
             // One byte always fits into an empty socket pair, unless the system is out of memory. Then the next call
             // tries again.
-            state.is_signalled = (&self.write_end).write(&[1]).is_ok();
+            state.is_signalled = state.sockets.as_mut().is_some_and(|sockets| sockets.write_end.write(&[1]).is_ok());
         }
     }
 
-    fn clear_signal(&self, state: &mut State) {
-        state.is_signalled = (&self.read_end).read(&mut [0; 8]).is_err();
+    fn clear_signal(state: &mut State) {
+        state.is_signalled = state.sockets.as_mut().is_some_and(|sockets| sockets.read_end.read(&mut [0; 8]).is_err());
     }
 
     fn state(&self) -> MutexGuard<'_, State> {
@@ -110,6 +115,15 @@ impl Waiters for SharedInbox {
 #[pyclass(frozen, module = "gocore_etcd._native")]
 pub(crate) struct Inbox(ForkGuarded<Arc<SharedInbox>>);
 
+impl Drop for Inbox {
+    /// Closes the descriptors now. The thread that has delivered the last answer may still refer to the shared state.
+    fn drop(&mut self) {
+        if let Ok(shared) = self.0.get("inbox.drop") {
+            shared.state().sockets = None;
+        }
+    }
+}
+
 #[pymethods]
 impl Inbox {
     /// Raises OSError if the system provides no file descriptors.
@@ -120,7 +134,9 @@ impl Inbox {
 
     /// The file descriptor to watch. It is readable while there are answers to take or work to start.
     fn fileno(&self, py: Python<'_>) -> PyResult<i32> {
-        self.with_shared(py, "inbox.fileno", |shared| Ok(shared.read_end.as_raw_fd()))
+        self.with_shared(py, "inbox.fileno", |shared| {
+            Ok(shared.state().sockets.as_ref().map_or(-1, |sockets| sockets.read_end.as_raw_fd()))
+        })
     }
 
     /// Starts an operation, and sends its answer to the waiter with this number. With `later`, the operation starts at

@@ -1,7 +1,7 @@
 //! An operation, such as a request or a wait for a lock. It starts when a caller waits for its answer.
 
 use std::sync::{Arc, Mutex, PoisonError};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use gocore_etcd_core::bridge::{self, CancelToken, ForkGuarded, Runtime, Work};
 use gocore_etcd_core::{Error, Result};
@@ -54,14 +54,40 @@ impl Operation {
         work: impl Future<Output = Result<T>> + Send + 'static,
         convert: impl FnOnce(Python<'_>, T) -> PyResult<Py<PyAny>> + Send + 'static,
     ) -> Self {
+        Self::prepare_delivering(runtime, call, work, convert, |pending, answer| pending.put(answer))
+    }
+
+    /// Prepares the close of a client. If that was the last one, the answer comes when the runtime has ended too, or
+    /// at `timeout`.
+    pub(crate) fn prepare_close(
+        runtime: &Runtime,
+        call: Call<'_>,
+        timeout: Duration,
+        close: impl Future<Output = Result<()>> + Send + 'static,
+    ) -> Self {
+        let (ending, began) = (runtime.clone(), Instant::now());
+        let deliver = move |pending: Arc<PendingAnswer>, answer| {
+            ending.after_end(timeout.saturating_sub(began.elapsed()), move || pending.put(answer));
+        };
+        Self::prepare_delivering(runtime, call, close, |py, ()| Ok(py.None()), deliver).detached()
+    }
+
+    fn prepare_delivering<T: Send + 'static>(
+        runtime: &Runtime,
+        call: Call<'_>,
+        work: impl Future<Output = Result<T>> + Send + 'static,
+        convert: impl FnOnce(Python<'_>, T) -> PyResult<Py<PyAny>> + Send + 'static,
+        deliver: impl FnOnce(Arc<PendingAnswer>, Answer) + Send + 'static,
+    ) -> Self {
         let Call { op, key, writes, timeout } = call;
         let (pending, key) = (Arc::new(PendingAnswer::default()), key.to_vec());
         let destination = pending.clone();
         let complete = move |result: Result<T>| {
-            destination.put(Answer::new(match result {
+            let answer = Answer::new(match result {
                 Ok(value) => Ok(Box::new(move |py: Python<'_>| convert(py, value)) as ToPython),
                 Err(error) => Err(with_key(error, &key)),
-            }));
+            });
+            deliver(destination, answer);
         };
         let (operation, work) =
             bridge::Operation::prepare(runtime, op, writes, timeout, CancelToken::new(), work, complete);

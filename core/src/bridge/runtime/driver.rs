@@ -13,7 +13,7 @@
 
 use std::future::poll_fn;
 use std::sync::atomic::{AtomicUsize, Ordering};
-use std::sync::{Condvar, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use tokio::runtime::{Handle, Runtime};
@@ -43,7 +43,7 @@ pub(super) struct RuntimeDriver {
     state: Mutex<State>,
     /// The number of application threads that wait without running the runtime. It grows only while `state` is locked.
     /// A thread that stops waiting takes no lock, so it need not block its signals again.
-    other_waiters: AtomicUsize,
+    other_waiters: Arc<AtomicUsize>,
     /// Wakes the driver thread while it is not running the runtime.
     changed: Condvar,
     /// Asks the driver thread to stop running the runtime, because an application thread wants to.
@@ -70,6 +70,15 @@ struct State {
 pub(super) struct Waiter<'a> {
     driver: &'a RuntimeDriver,
     is_driver: bool,
+}
+
+/// Counts an application thread that waits without running the runtime, until this is dropped.
+pub(super) struct Sleeper(Arc<AtomicUsize>);
+
+impl Drop for Sleeper {
+    fn drop(&mut self) {
+        self.0.fetch_sub(1, Ordering::Relaxed);
+    }
 }
 
 impl RuntimeDriver {
@@ -203,6 +212,16 @@ impl Waiter<'_> {
         state.app_thread_is_driver = false;
         self.driver.other_waiters.fetch_add(1, Ordering::Relaxed);
         Some(work)
+    }
+
+    /// Ends this thread's turn, if it has one. Otherwise it still counts as waiting, without a reference to the runtime.
+    pub(super) fn into_sleeper(self) -> Option<Sleeper> {
+        if self.is_driver {
+            return None;
+        }
+        let sleeper = Sleeper(self.driver.other_waiters.clone());
+        std::mem::forget(self);
+        Some(sleeper)
     }
 }
 

@@ -18,7 +18,7 @@ use crate::transport::http2::socket::Socket;
 const LONG: Duration = Duration::from_secs(10);
 
 fn new_runtime() -> Runtime {
-    Runtime::start("test").expect("a thread")
+    Runtime::keeping(Running::start("test", Kind::WithIo).expect("a thread"))
 }
 
 fn run<T: Send + 'static>(runtime: &Runtime, work: impl Future<Output = T> + Send + 'static) -> T {
