@@ -11,7 +11,9 @@ from .leases import Leases
 
 
 class Lease(calls.LeaseBase, Losable):
-    """A lease that is kept alive until it is released, lost, or no longer referenced. Any thread may use it.
+    """A lease that is kept alive until it is released or lost. Any thread may use it.
+
+    A lease that is no longer referenced expires with its TTL, as after a crash, or when its client is closed.
 
     It is lost when etcd could not be reached for the TTL, or when it was revoked. However it ends, its keys are
     deleted.
@@ -53,9 +55,6 @@ class WithLeases(ClientBase):
             ttl: how long the lease and its keys remain after this process has died or lost its network, in seconds.
                 Values below 1 are raised to 1, and fractions are rounded up. 0 is refused.
             timeout: seconds, retries included; at most the client's ``request_timeout``, which is the default.
-
-        Keep a reference to the result. When a lease is no longer referenced, it is released, and its keys are
-        deleted.
 
         """
         return run_sync(calls.grant(self, Lease, ttl, timeout))

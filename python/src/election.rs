@@ -7,12 +7,13 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use gocore_etcd_core::bridge::{is_current_fn, stream_until_end};
-use gocore_etcd_core::{Client as CoreClient, Leader, Observation};
+use gocore_etcd_core::{Client as CoreClient, Leader, Leadership as CoreLeadership, Observation};
 use pyo3::IntoPyObjectExt;
 use pyo3::prelude::*;
 
 use crate::client::{Client, Connection};
 use crate::election::leadership::Leadership;
+use crate::releasable::prepare_acquire;
 use crate::shared::call::{Call, USE_DEFAULT_TIMEOUT, catch_errors};
 use crate::shared::event_stream::EventStream;
 use crate::shared::operation::Operation;
@@ -31,12 +32,8 @@ pub(crate) fn election_campaign(
     // `Call::read`: after a timeout or cancellation, the error does not say that a write may have been applied.
     let call = Call::read(op, timeout_ns).with_key(key.as_bytes());
     let (key, ttl) = (key.to_owned(), Duration::from_nanos(ttl));
-    catch_errors(py, op, || {
-        let connection = client.connection(op)?.clone();
-        let campaign = |client: CoreClient| async move { client.campaign(&key, &identity, ttl).await };
-        client
-            .prepare(call, campaign, |py, leadership| Leadership::new(connection, Arc::new(leadership)).into_py_any(py))
-    })
+    let campaign = |client: CoreClient| async move { client.campaign(&key, &identity, ttl).await.map(Some) };
+    catch_errors(py, op, || prepare_acquire(client, call, campaign, CoreLeadership::key, Leadership))
 }
 
 /// As `election_campaign`, but tries again as `run_as_leader` does. `has_led` says whether this run has led before.
@@ -72,13 +69,8 @@ pub(crate) fn election_try_campaign(
     let op = "election.campaign";
     let call = Call::read(op, USE_DEFAULT_TIMEOUT).with_key(key.as_bytes());
     let (key, ttl) = (key.to_owned(), Duration::from_nanos(ttl));
-    catch_errors(py, op, || {
-        let connection = client.connection(op)?.clone();
-        let campaign = |client: CoreClient| async move { client.try_campaign(&key, &identity, ttl).await };
-        client.prepare(call, campaign, |py, leadership| {
-            leadership.map(|leadership| Leadership::new(connection, Arc::new(leadership))).into_py_any(py)
-        })
-    })
+    let campaign = |client: CoreClient| async move { client.try_campaign(&key, &identity, ttl).await };
+    catch_errors(py, op, || prepare_acquire(client, call, campaign, CoreLeadership::key, Leadership))
 }
 
 /// Starts reading who leads; the result is (identity, fencing token, revision), or None.

@@ -2,7 +2,6 @@
 
 pub(crate) mod job;
 
-use std::sync::Arc;
 use std::time::Duration;
 
 use gocore_etcd_core::bridge::unix_millis;
@@ -10,26 +9,19 @@ use gocore_etcd_core::{Client as CoreClient, Contender, ContenderKind, Lock as C
 use pyo3::IntoPyObjectExt;
 use pyo3::prelude::*;
 
-use crate::client::{Client, Connection};
+use crate::client::Client;
 use crate::lock_like::lock_like_methods;
-use crate::releasable::Releasable;
+use crate::releasable::{Releasable, prepare_acquire};
 use crate::shared::call::{Call, catch_errors};
 use crate::shared::operation::Operation;
 
-/// A held lock. If it is dropped without having been unlocked, it is released in the background.
+/// A held lock. If it is dropped without having been unlocked, it is released after one more TTL.
 #[pyclass(frozen, module = "gocore_etcd._native")]
 pub(crate) struct Lock(Releasable<CoreLock>);
 
 impl Drop for Lock {
     fn drop(&mut self) {
-        self.0.warn_if_active("lock", CoreLock::is_held);
-    }
-}
-
-impl Lock {
-    fn new(connection: Arc<Connection>, lock: CoreLock) -> Self {
-        let key = lock.key().to_owned();
-        Self(Releasable::new(connection, key, Arc::new(lock)))
+        self.0.keep_for_ttl("lock", CoreLock::is_held, CoreLock::keep_for_ttl);
     }
 }
 
@@ -50,11 +42,8 @@ pub(crate) fn lock_acquire(
     let call = Call::read(op, timeout_ns).with_key(key.as_bytes());
     let (key, ttl) = (key.to_owned(), Duration::from_nanos(ttl));
     let options = LockOptions::new().shared(sharing.0).limit(sharing.1);
-    catch_errors(py, op, || {
-        let connection = client.connection(op)?.clone();
-        let acquire = |client: CoreClient| async move { client.lock_with(&key, ttl, options).await };
-        client.prepare(call, acquire, |py, lock| Lock::new(connection, lock).into_py_any(py))
-    })
+    let acquire = |client: CoreClient| async move { client.lock_with(&key, ttl, options).await.map(Some) };
+    catch_errors(py, op, || prepare_acquire(client, call, acquire, CoreLock::key, Lock))
 }
 
 /// Starts trying to acquire a lock; the result is a `Lock`, or None if it would have to wait.
@@ -71,11 +60,8 @@ pub(crate) fn lock_try_acquire(
     let call = Call::read(op, timeout_ns).with_key(key.as_bytes());
     let (key, ttl) = (key.to_owned(), Duration::from_nanos(ttl));
     let options = LockOptions::new().shared(sharing.0).limit(sharing.1);
-    catch_errors(py, op, || {
-        let connection = client.connection(op)?.clone();
-        let acquire = |client: CoreClient| async move { client.try_lock_with(&key, ttl, options).await };
-        client.prepare(call, acquire, |py, lock| lock.map(|lock| Lock::new(connection, lock)).into_py_any(py))
-    })
+    let acquire = |client: CoreClient| async move { client.try_lock_with(&key, ttl, options).await };
+    catch_errors(py, op, || prepare_acquire(client, call, acquire, CoreLock::key, Lock))
 }
 
 /// Starts listing the holders and waiters of a lock or election; the result is a list with the fields of each

@@ -15,7 +15,7 @@ from .leases import Leases
 class Lease(calls.LeaseBase, AsyncLosable):
     """A lease that is kept alive, as :class:`gocore_etcd.Lease`, with coroutines and ``async with``.
 
-    It lives until it is released, lost, or no longer referenced. It outlives the task and the loop that granted it.
+    It outlives the task and the loop that granted it.
     """
 
     async def release(self, *, timeout: Timeout = DEFAULT) -> None:

@@ -16,13 +16,14 @@ use crate::shared::call::{Call, catch_errors};
 use crate::shared::event_stream::EventStream;
 use crate::shared::operation::Operation;
 
-/// A leadership. When its last reference is dropped, it is resigned in the background.
+/// A leadership. When its last reference is dropped, it is resigned: after one more TTL if the program has
+/// campaigned for it itself, else at once.
 #[pyclass(frozen, module = "gocore_etcd._native")]
-pub(crate) struct Leadership(Releasable<CoreLeadership>);
+pub(crate) struct Leadership(pub(super) Releasable<CoreLeadership>);
 
 impl Drop for Leadership {
     fn drop(&mut self) {
-        self.0.warn_if_active("leadership", CoreLeadership::is_leader);
+        self.0.keep_for_ttl("leadership", CoreLeadership::is_leader, CoreLeadership::keep_for_ttl);
     }
 }
 

@@ -17,6 +17,8 @@ pub(crate) struct Operation {
     shared: ForkGuarded<Shared>,
     /// Whether the operation continues when this is dropped.
     is_detached: bool,
+    /// Cancelled if the caller gives up, but not if it only drops this.
+    call_failed: Option<CancelToken>,
 }
 
 struct Shared {
@@ -32,15 +34,20 @@ impl Operation {
     fn cancel(&self) {
         // In a forked child the operation belongs to the parent.
         if let Ok(shared) = self.shared.get("operation.cancel") {
-            shared.operation.cancel();
-            // Work that has not started never will.
-            drop(shared.take_not_started());
-            shared.pending.abandon();
+            shared.cancel();
+            self.call_failed.iter().for_each(CancelToken::cancel);
         }
     }
 }
 
 impl Shared {
+    fn cancel(&self) {
+        self.operation.cancel();
+        // Work that has not started never will.
+        drop(self.take_not_started());
+        self.pending.abandon();
+    }
+
     fn take_not_started(&self) -> Option<(Runtime, Work)> {
         self.not_started.lock().unwrap_or_else(PoisonError::into_inner).take()
     }
@@ -92,12 +99,22 @@ impl Operation {
         let (operation, work) =
             bridge::Operation::prepare(runtime, op, writes, timeout, CancelToken::new(), work, complete);
         let not_started = Mutex::new(Some((runtime.clone(), work)));
-        Self { shared: ForkGuarded::new(Shared { operation, pending, not_started }), is_detached: false }
+        Self {
+            shared: ForkGuarded::new(Shared { operation, pending, not_started }),
+            is_detached: false,
+            call_failed: None,
+        }
     }
 
     /// Makes the operation continue when it is dropped.
     pub(crate) fn detached(mut self) -> Self {
         self.is_detached = true;
+        self
+    }
+
+    /// Cancels `call_failed` if the caller gives up, even after it has taken the answer.
+    pub(crate) fn cancelling(mut self, call_failed: CancelToken) -> Self {
+        self.call_failed = Some(call_failed);
         self
     }
 
@@ -136,7 +153,9 @@ impl Drop for Operation {
                     runtime.spawn(work);
                 }
             }
-            _ => self.cancel(),
+            Ok(shared) => shared.cancel(),
+            // In a forked child the operation belongs to the parent.
+            Err(_) => {}
         }
     }
 }

@@ -1,6 +1,5 @@
 """Leases that the application uses directly: renewed by the client, or by their id."""
 
-import gc
 import queue
 
 import pytest
@@ -51,15 +50,6 @@ def test_a_handler_is_called_for_the_loss_of_a_lease_and_not_for_its_release(cli
         pytest.fail("the body runs with a lease that has ended")
     lease.release()
     assert received.empty()
-
-
-@each_api
-def test_a_lease_without_references_is_released(client, until):
-    lease = client.lease(60)
-    client.kv.put(client.key("k"), "a", lease=lease)
-    del lease
-    gc.collect()
-    until(lambda: client.kv.get(client.key("k")) is None)
 
 
 @each_api

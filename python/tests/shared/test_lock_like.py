@@ -74,11 +74,9 @@ def test_with_raises_after_a_loss_with_the_exception_of_the_body_as_context(clie
 
 
 @each_api_and_kind
-def test_it_is_released_after_an_exception_of_the_body_and_without_references(client, other_client, acquire):
+def test_it_is_released_after_an_exception_of_the_body(client, other_client, acquire):
     with pytest.raises(ZeroDivisionError), acquire(client):
         raise ZeroDivisionError
-    release(acquire(other_client, timeout=60))
-    acquire(client)
     release(acquire(other_client, timeout=60))
 
 

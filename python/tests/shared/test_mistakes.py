@@ -41,7 +41,7 @@ async def main():
 asyncio.run(main())
 """)
     for line, kind in zip(lines, ["lock", "leadership", "candidacy", "lease", "lock"], strict=True):
-        assert f"a {kind} has ended" in line
+        assert f"a {kind} {'has ended' if kind == 'candidacy' else 'ends after its TTL'}" in line
         assert "`with`" in line
     assert "/locks/a" in lines[0]
 

@@ -84,7 +84,7 @@ def test_what_a_blocked_thread_has_acquired_is_released_when_another_drops_it(cl
     held, end = queue.Queue(), threading.Event()
 
     def acquire_and_block():
-        held.put([client.campaign("k", "me")])
+        held.put([client.campaign("k", "me", ttl=2)])
         end.wait()
 
     thread = threading.Thread(target=acquire_and_block)

@@ -4,6 +4,7 @@ The change from the first to the second is the "hand-over". After it, the dispat
 ``post`` does the hand-over: it gives the dispatcher an operation and the waiter for its answer.
 """
 
+import dis
 import queue
 import sys
 import threading
@@ -30,6 +31,15 @@ HANDOVERS = 1000 if RUN_SLOW_TESTS else 200
 """How many calls stop waiting in native code at about the time of their answer."""
 
 
+def _has_interrupted_a_return_of_the_result(interrupt):
+    """Only tracing can raise between these last returns. Python runs no signal handler there."""
+    trace = interrupt.__traceback__
+    while trace.tb_next.tb_next is not None:  # the last frame is the tracing function's
+        trace = trace.tb_next
+    code = trace.tb_frame.f_code
+    return code.co_name in {"run_sync", "lock"} and code.co_code[trace.tb_lasti] == dis.opmap["RETURN_VALUE"]
+
+
 @pytest.mark.parametrize("native_wait_ns", [_call.NATIVE_WAIT_NS, 0])
 def test_an_interrupt_between_any_two_bytecodes_leaves_no_lock(  # noqa: PLR0917
     client, lock_queue, until, monkeypatch, native_wait_ns, call_with_interrupt
@@ -38,10 +48,12 @@ def test_an_interrupt_between_any_two_bytecodes_leaves_no_lock(  # noqa: PLR0917
     for step in interrupt_points():
         # The lock must be released although `interrupt` refers to the traceback, and so to the operation in flight.
         lock, interrupt = call_with_interrupt(
-            lambda: client.lock("k", ttl=30), step, lambda code: code.co_filename in TRACED_FILES
+            lambda: client.lock("k", ttl=600), step, lambda code: code.co_filename in TRACED_FILES
         )
         if lock is not None:
             lock.unlock()
+            break
+        if _has_interrupted_a_return_of_the_result(interrupt):
             break
         with monkeypatch.context() as long_native_wait:
             long_native_wait.setattr(_call, "NATIVE_WAIT_NS", 10**10)

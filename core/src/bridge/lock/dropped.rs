@@ -1,0 +1,80 @@
+//! What a program with a garbage collector drops while it holds it. That lasts for one more TTL, as after a crash.
+//!
+//! Such a program does not choose when a temporary ends: `if client.try_lock("x"):` drops the lock before its body. The
+//! TTL is the limit, because an exception that skips `unlock` must not keep all other hosts waiting for ever.
+
+use std::sync::Arc;
+
+use crate::base::time::Deadline;
+use crate::bridge::op::CancelToken;
+use crate::client::Client;
+use crate::coordination::lock_queue::Owner;
+use crate::election::Leadership;
+use crate::lease::Lease;
+use crate::lock::Lock;
+use crate::protocol::lease_client::LeaseEnd;
+
+impl Lock {
+    /// Call this instead of dropping it. It ends after its TTL, or when `client` closes or `end_now` is cancelled.
+    #[doc(hidden)]
+    pub fn keep_for_ttl(self: Arc<Self>, client: &Client, end_now: CancelToken) {
+        release_after_ttl(self, Self::owner, client, end_now);
+    }
+}
+
+impl Leadership {
+    /// Call this instead of dropping it. It ends after its TTL, or when `client` closes or `end_now` is cancelled.
+    #[doc(hidden)]
+    pub fn keep_for_ttl(self: Arc<Self>, client: &Client, end_now: CancelToken) {
+        release_after_ttl(self, Self::owner, client, end_now);
+    }
+}
+
+/// An owner shares its lease with others, so a timer releases it.
+fn release_after_ttl<T: Send + Sync + 'static>(
+    held: Arc<T>,
+    owner: fn(&T) -> &Owner,
+    client: &Client,
+    end_now: CancelToken,
+) {
+    let deadline = Deadline::after(owner(&held).ttl());
+    client.tasks().spawn(async move {
+        tokio::select! {
+            () = owner(&held).ended() => {}
+            () = end_now.cancelled() => {}
+            () = deadline.wait_until_passed() => {}
+        }
+    });
+}
+
+impl Lease {
+    /// Call this instead of dropping it. It ends after its TTL, or when `client` closes or `end_now` is cancelled.
+    #[doc(hidden)]
+    pub fn keep_for_ttl(self: Arc<Self>, client: &Client, end_now: CancelToken) {
+        let lease = self.abandon();
+        let expiry = Deadline::after(lease.ttl());
+        let (leases, tasks) = (client.lease_client().clone(), client.tasks().clone());
+        client.tasks().spawn_surviving_close(async move {
+            tokio::select! {
+                () = tasks.closing() => {}
+                () = end_now.cancelled() => {}
+                () = expiry.wait_until_passed() => return,
+            }
+            leases.end(&lease, LeaseEnd::Released).await;
+        });
+    }
+}
+
+impl Client {
+    /// Warns that a handle was passed to its `keep_for_ttl`, once for each client and `kind`, such as `lock`.
+    #[doc(hidden)]
+    pub fn warn_of_kept_for_ttl(&self, kind: &'static str, key: &str) {
+        if self.should_warn_of(kind) {
+            tracing::warn!(
+                target: "gocore_etcd_core", key = (!key.is_empty()).then_some(key),
+                "a {kind} ends after its TTL because nothing refers to it any more: use it in a `with` block, or keep \
+                 it in a variable and release it when the work is done"
+            );
+        }
+    }
+}
