@@ -21,7 +21,9 @@ DROP = {
 
 def held(client):
     """Return the names of all that is held."""
-    keys = [kv.key.decode() for kind in ("locks", "elections", "leases") for kv in client.kv.list(client.below(kind)).kvs]
+    keys = [
+        kv.key.decode() for kind in ("locks", "elections", "leases") for kv in client.kv.list(client.below(kind)).kvs
+    ]
     return {key.split("/")[-2] for key in keys}
 
 
