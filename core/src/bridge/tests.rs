@@ -9,7 +9,7 @@ use crate::base::error::{Error, ErrorKind};
 use crate::client::Client;
 
 fn runtime() -> Runtime {
-    Runtime::shared("test").expect("a thread")
+    Runtime::with_io("test").expect("a thread")
 }
 
 #[test]
