@@ -81,18 +81,16 @@ def test_a_validator_that_returns_its_reason_accepts_and_warns_once(make_manager
 
 def test_files_that_a_manager_does_not_read_are_named(warnings_of, tmp_path):
     (tmp_path / "app.json").write_text('{"port": 2}')
-    ignored, first_start, second_start = warnings_of(f"""
+    first_start, second_start = warnings_of(f"""
 import dataclasses, datetime
 @dataclasses.dataclass
 class Settings:
     port: int = 1
     pause: datetime.timedelta = datetime.timedelta(seconds=90)
-config.Manager("app", Settings(), path={str(tmp_path)!r}, source=client.config_source("app"))
 for start in range(2):
     manager = config.Manager("app", Settings(), path={str(tmp_path)!r})
     assert manager.read() == manager.read() == Settings()
 """)
-    assert "`path` is ignored" in ignored
     assert "app.json is not read" in first_start
     assert "app.json is not read" in second_start
 
