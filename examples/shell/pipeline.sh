@@ -2,7 +2,6 @@
 # Imports billing.yaml, runs ./smoke-test, and rolls the import back if anything fails.
 # See "A pipeline for a configuration" in docs/recipes.md.
 #
-# - Store billing once beforehand: rollback cannot undo the first save.
 # - Lengthen --bake to the time that your program needs to use a new value.
 # - Set INSTANCES to how many instances must run.
 # - The user needs the role billing-operators of "Users and permissions" in docs/deployment.md, with billing in place

@@ -38,7 +38,7 @@ struct ConfigManagerSettings {
     /// Whether the defaults act as a schema, so that a value of another type, such as "80a" for 80, is refused.
     bool strict = false;
     /// Whether the program starts with the configuration that it has accepted last, if the first read refuses the one
-    /// in etcd. That needs a client with a cache_dir of its own.
+    /// in etcd. That needs a client with a cache_dir.
     bool start_with_last_accepted = false;
     /// The start of the names of environment variables. Empty: the name.
     std::string environment_prefix = {};

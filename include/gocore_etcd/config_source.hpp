@@ -42,6 +42,9 @@ struct ConfigSaveOptions {
     Timeout timeout = {};
     /// The message that a source with a history records, at most 1,024 bytes. Other sources refuse it.
     std::string message = {};
+    /// Only for a rollback to ConfigVersion::previous: it returns to what was stored at this revision of etcd instead.
+    /// 0: none.
+    int64_t to_revision = 0;
 };
 
 /// One change of a watched document. Cheap to copy, and may be kept.
@@ -102,9 +105,13 @@ inline std::optional<gocore_etcd_config_save_options> to_c(const ConfigSaveOptio
     // In C, zero is the default and means no condition.
     if (options.if_revision)
         c_value.if_revision = *options.if_revision == 0 ? -1 : *options.if_revision;
+    c_value.to_revision = options.to_revision;
     c_value.message = c_string(options.message, "invalid argument: options.message: must not contain NUL", error);
     return c_value.message == nullptr ? std::nullopt : std::optional(c_value);
 }
+
+/// After an error, C has the revision -1 for "only if nothing is stored". Here that is 0.
+inline int64_t revision_from_c(int64_t revision) noexcept { return revision < 0 ? 0 : revision; }
 
 /// A document as a string for C.
 inline const char *c_json(const std::string &json, Error &error) noexcept
@@ -130,9 +137,21 @@ bool call_async_with_document(Handler &&handler, Error &error, Start &&start) no
         const OwnedCString held(json);
         Error problem(failure);
         ConfigDocument document;
-        if (!try_allocating([&] { document = {std::string(view(json)), revision}; }))
+        if (!try_allocating([&] { document = {std::string(view(json)), revision_from_c(revision)}; }))
             problem = out_of_memory(/*maybe_applied=*/false);
         run_handler([&] { Data::of(data)(std::move(document), std::move(problem)); });
+    };
+    return start_async(std::forward<Handler>(handler), error, callback, std::forward<Start>(start));
+}
+
+/// As start_async, for a call whose result is the revision of a save.
+template <typename Handler, typename Start>
+bool call_async_with_revision(Handler &&handler, Error &error, Start &&start) noexcept
+{
+    using Data = UserData<Handler>;
+    const gocore_etcd_config_save_callback callback = [](void *data, gocore_etcd_status, int64_t revision,
+                                                         gocore_etcd_error *failure) {
+        run_handler([&] { Data::of(data)(revision_from_c(revision), Error(failure)); });
     };
     return start_async(std::forward<Handler>(handler), error, callback, std::forward<Start>(start));
 }
@@ -179,8 +198,7 @@ public:
     /// Reads the document. Empty on an error, which is NOT_FOUND if nothing is stored. See
     /// gocore_etcd_config_source_load.
     ///
-    /// If etcd does not answer, a client with Config::lazy and a cache_dir returns the last known document. Save that
-    /// one only with ConfigSaveOptions::if_revision, or you overwrite what is newer in etcd.
+    /// If etcd has failed, a client with Config::lazy and a cache_dir returns the last known document.
     ConfigDocument load(Timeout timeout, Error &error) const noexcept
     {
         return detail::catch_oom(error, [&] {
@@ -190,6 +208,7 @@ public:
                                            detail::ErrorOut(error));
             const detail::OwnedCString held(json);
             document.json = detail::view(json);
+            document.revision = detail::revision_from_c(document.revision);
             return document;
         });
     }
@@ -225,7 +244,7 @@ public:
         if (document != nullptr)
             gocore_etcd_config_source_save(handle_.get(), document, &*given, options.timeout.for_request(), &revision,
                                            detail::ErrorOut(error));
-        return revision;
+        return detail::revision_from_c(revision);
     }
     /// As save, without blocking; see load_async. The handler is `handler(int64_t revision, Error)`.
     template <typename Handler>
@@ -240,7 +259,7 @@ public:
                                                         args..., detail::ErrorOut(error));
         };
         return document != nullptr &&
-               detail::call_async_with_number<int64_t>(std::forward<Handler>(handler), error, start);
+               detail::call_async_with_revision(std::forward<Handler>(handler), error, start);
     }
     /// Loads the document of `other` and saves it here. Unlike JSON, this keeps how the values were written. See
     /// gocore_etcd_config_source_save_from.
@@ -250,7 +269,7 @@ public:
         if (const auto c_value = detail::to_c(options, error))
             gocore_etcd_config_source_save_from(handle_.get(), other.handle_.get(), &*c_value,
                                                 options.timeout.for_request(), &revision, detail::ErrorOut(error));
-        return revision;
+        return detail::revision_from_c(revision);
     }
     /// As save_from, without blocking; see save_async.
     template <typename Handler>
@@ -260,7 +279,7 @@ public:
         const auto c_value = detail::to_c(options, error);
         if (!c_value)
             return false;
-        return detail::call_async_with_number<int64_t>(std::forward<Handler>(handler), error, [&](auto... args) {
+        return detail::call_async_with_revision(std::forward<Handler>(handler), error, [&](auto... args) {
             return gocore_etcd_config_source_save_from_async(handle_.get(), other.handle_.get(), &*c_value,
                                                              options.timeout.for_request(), args...,
                                                              detail::ErrorOut(error));
@@ -309,16 +328,15 @@ public:
                                                                 detail::ErrorOut(error));
         });
     }
-    /// Saves exactly the bytes of a version again, and returns the revision. ConfigVersion::previous undoes the last
-    /// change; if changes were not recorded, it can undo several, or an earlier one. See
-    /// gocore_etcd_config_source_rollback.
+    /// Saves exactly the bytes of a version again, and returns the revision. ConfigVersion::previous undoes the newest
+    /// recorded version. See gocore_etcd_config_source_rollback.
     int64_t rollback(int64_t version, const ConfigSaveOptions &options, Error &error) const noexcept
     {
         int64_t revision = 0;
         if (const auto c_value = detail::to_c(options, error))
             gocore_etcd_config_source_rollback(handle_.get(), version, &*c_value, options.timeout.for_request(),
                                                &revision, detail::ErrorOut(error));
-        return revision;
+        return detail::revision_from_c(revision);
     }
     /// As rollback, without blocking; see save_async.
     template <typename Handler>
@@ -328,7 +346,7 @@ public:
         const auto c_value = detail::to_c(options, error);
         if (!c_value)
             return false;
-        return detail::call_async_with_number<int64_t>(std::forward<Handler>(handler), error, [&](auto... args) {
+        return detail::call_async_with_revision(std::forward<Handler>(handler), error, [&](auto... args) {
             return gocore_etcd_config_source_rollback_async(handle_.get(), version, &*c_value,
                                                             options.timeout.for_request(), args...,
                                                             detail::ErrorOut(error));

@@ -12,8 +12,7 @@ GOCORE_ETCD_BEGIN
 
 /// One recorded version of a configuration. "Changes by others" are those of programs that record no history.
 struct ConfigVersion {
-    /// In place of a version: the document before the last change. If changes were not recorded, it can be an older
-    /// one. See GOCORE_ETCD_PREVIOUS_VERSION.
+    /// In place of a version: the document before the newest version. See gocore_etcd_config_source_rollback.
     static constexpr int64_t previous = GOCORE_ETCD_PREVIOUS_VERSION;
 
     /// Counts from 1.

@@ -30,7 +30,7 @@ pub(super) async fn run(source: &EtcdSource, suggest: &Suggestions, name: &str) 
         Ok(None) => Ok(Editor(source).current().await?),
         Ok(Some(document)) => match Editor(source).save_if(&document, stored.revision()).await {
             Ok(saved) => {
-                warn_of_deleted_nested_keys(suggest, name, &stored, &document);
+                warn_of_deleted_nested_keys(&suggest.undo(name, &saved), &stored, &document);
                 Ok(saved)
             }
             Err(error) => Err(keep_edited_file(file, &before, error.into())),
@@ -39,10 +39,10 @@ pub(super) async fn run(source: &EtcdSource, suggest: &Suggestions, name: &str) 
     }
 }
 
-fn warn_of_deleted_nested_keys(suggest: &Suggestions, name: &str, before: &Document, after: &Document) {
+fn warn_of_deleted_nested_keys(undo: &str, before: &Document, after: &Document) {
     let after = after.flat();
     if let Some(key) = before.flat().keys().find(|key| may_be_nested_key(key.as_bytes()) && !after.contains_key(*key)) {
-        warn_of_deleted_key(suggest, name, key);
+        warn_of_deleted_key(key, undo);
     }
 }
 

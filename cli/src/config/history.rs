@@ -2,13 +2,13 @@
 //!
 //! To record is to add a version to the history, with a copy of the configuration's values.
 
-use gocore_etcd_core::config::EtcdSource;
 use gocore_etcd_core::config::engine::{Editor, RecordResult, Saved};
+use gocore_etcd_core::config::{EtcdSource, RollbackTarget};
 use serde::Serialize;
 
 use super::secrets::{SecretFlags, masked_action, masked_message};
 use super::suggestion::Suggestions;
-use crate::failure::{self, CliResult, Failure, print_message};
+use crate::failure::{CliResult, print_message};
 use crate::output::Output;
 
 pub(super) fn print_that_copies_remain(suggest: &Suggestions, name: &str) {
@@ -95,43 +95,19 @@ pub(super) async fn rollback(
     source: &EtcdSource,
     suggest: &Suggestions,
     name: &str,
-    version: Option<i64>,
+    target: RollbackTarget,
 ) -> CliResult<Saved> {
-    let rolled_back = Editor(source).rollback(version).await.map_err(Failure::from);
-    let (saved, target, nested_config_key) = suggest_version(rolled_back, source, suggest, name, version).await?;
+    let (saved, target, nested_config_key) = Editor(source).rollback(target, &|it| suggest.rollback(name, it)).await?;
     if let Some(key) = nested_config_key {
         print_message(&format!(
             "warning: keys such as {key} were changed or deleted, and may belong to a nested configuration; `{}` undoes this",
-            suggest.command("rollback", name)
+            suggest.undo(name, &saved)
         ));
     }
     if saved.has_changed() {
         print_message(&format!("{name} was rolled back to {target}"));
     }
     Ok(saved)
-}
-
-/// If a rollback without a `version` has found no state to return to, adds the command that undoes all unrecorded
-/// changes, if there are any.
-pub(super) async fn suggest_version<T>(
-    result: CliResult<T>,
-    source: &EtcdSource,
-    suggest: &Suggestions,
-    name: &str,
-    version: Option<i64>,
-) -> CliResult<T> {
-    let mut failure = match result {
-        Err(failure) if failure.code == failure::NOT_FOUND && version.is_none() => failure,
-        result => return result,
-    };
-    // If these reads fail, the message only lacks the command.
-    let newest = source.history().await.unwrap_or_default().pop().filter(|newest| newest.size > 0);
-    if let Some(newest) = newest
-        && Editor(source).differs_from_history().await.unwrap_or(false)
-    {
-        failure.why += &format!("; to undo them all: {}", suggest.rollback(name, newest.version));
-    }
-    Err(failure)
 }
 
 pub(super) async fn forget(
@@ -141,7 +117,7 @@ pub(super) async fn forget(
 ) -> CliResult<()> {
     print_message(&match Editor(&open(name)?).forget_history().await? {
         true => format!(
-            "the history of {name} was deleted; etcd keeps deleted values until its next compaction, and until then `config rollback` can restore them"
+            "the history of {name} was deleted; etcd keeps deleted values until its next compaction, and until then `config rollback --revision` can restore them"
         ),
         false => format!("{name} has no history, so nothing was deleted"),
     });

@@ -1,6 +1,7 @@
 //! Masks what may be a secret, in output that often ends in the log of a pipeline.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::io::{self, IsTerminal};
 
 use clap::Args;
 use gocore_etcd_core::Document;
@@ -17,7 +18,7 @@ use super::value;
 pub(super) struct SecretFlags {
     /// Show what may be a secret, instead of <secret>
     ///
-    /// A difference shows no unchanged or moved string. It hides a changed value if its path, or a `name` beside it, has
+    /// Without it, a difference shows no unchanged or moved string, also on a terminal. It hides a changed value if its path, or a `name` beside it, has
     /// a word such as `password`, `token`, `auth`, `key` or `webhook`, or if its text or the list item before it names a
     /// secret, as in `Authorization: Bearer X` and `[--password, X]`. It also hides PEM keys, and strings with @ or =,
     /// which may be a URL or a connection string, and embedded files: strings with a line break, or within braces or
@@ -28,6 +29,40 @@ pub(super) struct SecretFlags {
     pub(super) show_secrets: bool,
 }
 
+/// The options of each command that prints a difference.
+#[derive(Args, Clone, Copy)]
+pub(super) struct DifferenceFlags {
+    /// Show changed strings also if the output is not a terminal
+    ///
+    /// Any string may be a secret, so a pipe or a file gets only its path, and <string> as its value. With this flag, it
+    /// gets what a terminal shows: the changed strings, except those that need --show-secrets.
+    #[arg(long)]
+    show_values: bool,
+    #[command(flatten)]
+    pub(super) secrets: SecretFlags,
+}
+
+/// What a masked difference does with the changed strings that do not look like secrets.
+pub(super) struct PlainStrings {
+    are_shown: bool,
+    /// Whether one was hidden.
+    pub(super) has_hidden: bool,
+}
+
+impl PlainStrings {
+    pub(super) fn new(flags: DifferenceFlags) -> Self {
+        Self { are_shown: flags.show_values || io::stdout().is_terminal(), has_hidden: false }
+    }
+
+    /// What stands in place of such a string. None if it is shown.
+    fn mask(&mut self, has_changed: bool) -> Option<&'static str> {
+        self.has_hidden |= !self.are_shown;
+        (!self.are_shown).then_some(if has_changed { CHANGED_STRING } else { STRING })
+    }
+}
+
+const STRING: &str = "<string>";
+const CHANGED_STRING: &str = "<string, changed>";
 const SAME: &str = "<secret>";
 const CHANGED: &str = "<secret, changed>";
 const UNCHANGED: &str = "<unchanged>";
@@ -84,11 +119,11 @@ fn hides_values(name: &str) -> bool {
 }
 
 /// The old and the new document, without their secrets and their unchanged strings.
-pub(super) fn masked(documents: [&Document; 2]) -> [Document; 2] {
+pub(super) fn masked(documents: [&Document; 2], plain: &mut PlainStrings) -> [Document; 2] {
     let mut roots = documents.map(|document| (*document.raw()).clone());
     let mut changed = ChangedStrings::default();
     changed.mask_maps(Place::default(), roots.each_mut().map(Some));
-    changed.mask_moved();
+    changed.mask_remaining(plain);
     roots.map(Document::from_raw)
 }
 
@@ -103,10 +138,17 @@ struct Place<'a> {
     is_in_old_list: bool,
 }
 
-/// The strings of the old and of the new document that differ from those at their place in the other one. Each has its
-/// value, unless that is masked already.
+/// The strings of the old and of the new document that differ from those at their place in the other one.
 #[derive(Default)]
-struct ChangedStrings<'a>([Vec<(String, Option<&'a mut RawValue>)>; 2]);
+struct ChangedStrings<'a>([Vec<ChangedString<'a>>; 2]);
+
+struct ChangedString<'a> {
+    text: String,
+    /// None if it is masked already.
+    value: Option<&'a mut RawValue>,
+    /// Whether it is new, and replaces a value or extends a list.
+    is_replacement: bool,
+}
 
 impl<'a> ChangedStrings<'a> {
     fn mask(&mut self, place: Place<'_>, pair: Pair<'a, RawValue>) {
@@ -168,24 +210,29 @@ impl<'a> ChangedStrings<'a> {
             let is_secret = place.is_secret
                 || may_be_secret("", &text)
                 || (is_string && (is_embedded_file(&text) || names_secret(&text)));
+            let is_replacement = side == 1 && has_changed;
             if is_secret {
-                *value = value::string(if side == 1 && has_changed { CHANGED } else { SAME });
+                *value = value::string(if is_replacement { CHANGED } else { SAME });
             } else if is_string && old == new {
                 *value = value::string(UNCHANGED);
             }
             if is_string && old != new {
-                self.0[side].push((text, (!is_secret).then_some(value)));
+                self.0[side].push(ChangedString { text, value: (!is_secret).then_some(value), is_replacement });
             }
         }
     }
 
-    /// A string whose key was renamed, or whose list was sorted, is unchanged too.
-    fn mask_moved(self) {
-        let texts = self.0.each_ref().map(|side| side.iter().map(|(text, _)| text.clone()).collect::<BTreeSet<_>>());
+    /// A string whose key was renamed, or whose list was sorted, is unchanged too. `plain` decides about the others.
+    fn mask_remaining(self, plain: &mut PlainStrings) {
+        let texts = self.0.each_ref().map(|side| side.iter().map(|it| it.text.clone()).collect::<BTreeSet<_>>());
         for (side, strings) in self.0.into_iter().enumerate() {
-            let moved =
-                strings.into_iter().filter_map(|(text, value)| value.filter(|_| texts[1 - side].contains(&text)));
-            moved.for_each(|value| *value = value::string(MOVED[side]));
+            for ChangedString { text, value, is_replacement } in strings {
+                let Some(value) = value else { continue };
+                let mask = if texts[1 - side].contains(&text) { Some(MOVED[side]) } else { plain.mask(is_replacement) };
+                if let Some(mask) = mask {
+                    *value = value::string(mask);
+                }
+            }
         }
     }
 }
@@ -196,7 +243,7 @@ fn is_embedded_file(text: &str) -> bool {
 }
 
 /// The same for the lines `# not valid YAML: KEY: TEXT`. Such a text may have the names of secrets itself.
-pub(super) fn masked_lines([old, new]: [&str; 2], keys: &mut MaskedKeys) -> [String; 2] {
+pub(super) fn masked_lines([old, new]: [&str; 2], keys: &mut MaskedKeys, plain: &mut PlainStrings) -> [String; 2] {
     let mut masked = |line: &str| {
         let Some(at) = line.match_indices(": ").nth(1).map(|(at, _)| at) else { return format!("{line}\n") };
         let (start, text) = line.split_at(at + 2);
@@ -205,7 +252,7 @@ pub(super) fn masked_lines([old, new]: [&str; 2], keys: &mut MaskedKeys) -> [Str
             true if has_changed => CHANGED,
             true => SAME,
             false if [old, new].iter().all(|lines| lines.lines().any(|it| it == line)) => UNCHANGED,
-            false => text,
+            false => plain.mask(has_changed).unwrap_or(text),
         };
         let (label, key) = line[..at].split_once(": ").unwrap_or_default();
         format!("{label}: {}: {shown}\n", keys.mask(key.to_owned()))

@@ -1,6 +1,7 @@
 //! The commands that messages suggest.
 
-use gocore_etcd_core::config::engine::shell_word;
+use gocore_etcd_core::config::RollbackTarget;
+use gocore_etcd_core::config::engine::{Saved, shell_word};
 
 use crate::settings::Settings;
 
@@ -24,14 +25,26 @@ impl Suggestions {
         self.command_with("unset", name, Some(path))
     }
 
-    /// The command that saves a version of the configuration `name` again.
-    pub(super) fn rollback(&self, name: &str, version: i64) -> String {
-        self.command_with("rollback", name, Some(&version.to_string()))
+    /// The command that the user may mean by a rollback of the configuration `name` that was refused, in backticks.
+    pub(super) fn rollback(&self, name: &str, target: RollbackTarget) -> String {
+        let command = match target {
+            RollbackTarget::Version(version) => self.command_with("rollback", name, Some(&version.to_string())),
+            // No history says what was stored then. Before the put of a Go program, it was nothing.
+            RollbackTarget::Revision(revision) => {
+                self.command(&format!("rollback --dry-run --revision {revision}"), name)
+            }
+            _ => self.command("rollback", name),
+        };
+        format!("`{command}`")
     }
 
-    /// The command that replaces the configuration `name` by `{}`, with a further flag.
-    pub(super) fn import_empty(&self, flag: &str, name: &str) -> String {
-        format!("echo '{{}}' | {} -", self.command(&format!("import {flag}"), name))
+    /// The command that undoes a save that has changed the configuration `name`.
+    pub(super) fn undo(&self, name: &str, saved: &Saved) -> String {
+        let flags = match saved.version() {
+            Some(version) => format!("--if-version {version}"),
+            None => format!("--no-history --revision {}", saved.revision() - 1),
+        };
+        self.command(&format!("rollback {flags}"), name)
     }
 
     fn command_with(&self, action: &str, name: &str, argument: Option<&str>) -> String {

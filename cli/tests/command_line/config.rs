@@ -302,7 +302,7 @@ async fn import_deletes_a_nested_configuration_only_if_asked_to() {
     // The key `labels.k8s.io/app` without a comment, as the Go package go-core/etcd writes it. It is a value of `app`.
     assert_success(&run(&["set", "app/labels.k8s.io", "app", "web", "--allow-nested-name"]).await);
 
-    let dry_run = run(&["import", "app", &file, "--dry-run"]).await;
+    let dry_run = run(&["import", "app", &file, "--dry-run", "--show-values"]).await;
     assert!(
         dry_run.err.contains("eu/port") && !dry_run.out.contains("eu/") && dry_run.out.contains("web"),
         "{dry_run:?}"
@@ -333,7 +333,7 @@ async fn diff_import_and_delete_agree_on_what_a_nested_configuration_is() {
     fs::write(&file, "/api: a\n/admin/v1: b\nroutes: {/api: a, /old: b}\n").unwrap();
     assert_success(&run(&["import", "app", &file]).await);
     fs::write(&file, "/api: a\nroutes:\n  /api: a\n").unwrap();
-    let diff = run(&["diff", "app", &file]).await;
+    let diff = run(&["diff", "app", &file, "--show-values"]).await;
     assert!(diff.code == 1 && diff.out.contains("-/admin/v1: b") && diff.err.is_empty(), "{diff:?}");
     let import = run(&["import", "app", &file]).await;
     assert!(import.code == 0 && !import.err.contains("nested"), "{import:?}");

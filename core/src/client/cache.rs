@@ -1,7 +1,7 @@
 //! The last known state of services and configurations, in files of the client's `cache_dir`, so that a program can
 //! start while etcd is unavailable.
 //!
-//! There is one file for each range of keys, and a second one for what a configuration manager has accepted. A file
+//! There is one file for each range of keys, and one more for what each configuration manager has accepted. A file
 //! holds keys and values as etcd has returned them, so everything that reads them from etcd can read them from a file
 //! too. `format` encodes and checks its content, `file` reads and replaces it, and `writer` decides when. `fallback`
 //! decides when a program starts with it.
@@ -12,6 +12,7 @@
 use std::collections::{HashMap, HashSet};
 use std::fmt;
 use std::path::PathBuf;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
@@ -77,8 +78,12 @@ struct RangeState {
     denied_at: watch::Sender<Option<SuspendAwareInstant>>,
     /// The file with etcd's last response that could be read.
     response_file: Arc<CacheFileWriter>,
-    /// The file with what a configuration manager has accepted last.
-    accepted_file: Arc<CacheFileWriter>,
+    /// The files with what each configuration manager has accepted last, by its name.
+    accepted_files: Mutex<HashMap<String, Arc<CacheFileWriter>>>,
+    /// The file that all managers shared up to 0.15.0. A manager reads it while it has none of its own.
+    shared_accepted_file: Arc<CacheFileWriter>,
+    /// Whether the files of other programs' managers are to be removed, because etcd has denied access.
+    removes_other_files: AtomicBool,
 }
 
 /// What this client knows about a range from etcd.
@@ -119,7 +124,7 @@ impl Cache {
         CachedRange(self.0.as_ref().map(|directory| Handle {
             directory: Arc::clone(directory),
             range: directory.range(prefix),
-            is_for_config_manager: false,
+            accepted_file: None,
         }))
     }
 }
@@ -139,9 +144,8 @@ impl Directory {
                 is_used
             });
         }
-        let writer = |is_for_config_manager| {
-            let identity =
-                CacheIdentity { cluster: self.cluster.clone(), prefix: prefix.to_owned(), is_for_config_manager };
+        let writer = |manager| {
+            let identity = CacheIdentity { cluster: self.cluster.clone(), prefix: prefix.to_owned(), manager };
             CacheFileWriter::new(CacheFile::new(&self.path, identity), self.tasks.clone())
         };
         let newest = if forgotten.remove(&checksum(prefix.as_bytes())) {
@@ -152,8 +156,10 @@ impl Directory {
         let range = RangeState {
             newest: Mutex::new(newest),
             denied_at: watch::Sender::new(None),
-            response_file: writer(false),
-            accepted_file: writer(true),
+            response_file: writer(None),
+            accepted_files: Mutex::default(),
+            shared_accepted_file: writer(Some(String::new())),
+            removes_other_files: AtomicBool::new(false),
         };
         Arc::clone(by_prefix.entry(prefix.to_owned()).or_insert(Arc::new(range)))
     }
@@ -164,8 +170,7 @@ impl Directory {
             let is_closing = Deadline::after(CHECK_INTERVAL).run_within(self.tasks.closing()).await.is_ok();
             let ranges: Vec<_> = locked(&self.ranges).by_prefix.values().cloned().collect();
             if !ranges.is_empty() {
-                let check =
-                    move || ranges.iter().flat_map(|range| range.writers()).for_each(CacheFileWriter::write_if_missing);
+                let check = move || ranges.iter().for_each(|range| range.check_files());
                 if let Err(error) = blocking::run(check).await {
                     tracing::debug!(%error, "the files of the cache could not be checked");
                 }
@@ -178,8 +183,24 @@ impl Directory {
 }
 
 impl RangeState {
-    fn writers(&self) -> impl Iterator<Item = &Arc<CacheFileWriter>> {
-        [&self.response_file, &self.accepted_file].into_iter()
+    fn writers(&self) -> impl Iterator<Item = Arc<CacheFileWriter>> + use<> {
+        let accepted: Vec<_> = locked(&self.accepted_files).values().cloned().collect();
+        [&self.response_file, &self.shared_accepted_file].map(Arc::clone).into_iter().chain(accepted)
+    }
+
+    /// Blocks on disk I/O.
+    fn check_files(&self) {
+        self.writers().for_each(|writer| writer.write_if_missing());
+        if self.removes_other_files.swap(false, Ordering::Relaxed) {
+            // Their writers decide about this client's files: the denial may have ended.
+            let own: Vec<_> = self.writers().map(|writer| writer.file.path()).collect();
+            match self.response_file.file.remove_files_of_managers(&own) {
+                Err(error) if error.kind() != std::io::ErrorKind::NotFound => {
+                    tracing::warn!(%error, "etcd has denied access, and the cached state cannot be removed");
+                }
+                _ => {}
+            }
+        }
     }
 }
 
@@ -191,24 +212,31 @@ pub(crate) struct CachedRange(Option<Handle>);
 struct Handle {
     directory: Arc<Directory>,
     range: Arc<RangeState>,
-    is_for_config_manager: bool,
+    /// Only for a configuration manager.
+    accepted_file: Option<Arc<CacheFileWriter>>,
 }
 
 impl Handle {
     fn writer(&self) -> &Arc<CacheFileWriter> {
-        if self.is_for_config_manager { &self.range.accepted_file } else { &self.range.response_file }
+        self.accepted_file.as_ref().unwrap_or(&self.range.response_file)
     }
 }
 
 impl CachedRange {
-    /// The same range for a configuration manager, which has a file of its own.
-    pub(crate) fn managed(&self) -> Self {
-        Self(self.0.clone().map(|handle| Handle { is_for_config_manager: true, ..handle }))
+    /// The same range for the configuration manager with this name, which has a file of its own.
+    pub(crate) fn managed(&self, name: &str) -> Self {
+        Self(self.0.clone().map(|handle| {
+            let new = || {
+                CacheFileWriter::new(handle.range.response_file.file.of_manager(name), handle.directory.tasks.clone())
+            };
+            let file = Arc::clone(locked(&handle.range.accepted_files).entry(name.to_owned()).or_insert_with(new));
+            Handle { accepted_file: Some(file), ..handle }
+        }))
     }
 
     /// The same range with the file for service views, and for configuration sources without a manager.
     pub(crate) fn unmanaged(&self) -> Self {
-        Self(self.0.clone().map(|handle| Handle { is_for_config_manager: false, ..handle }))
+        Self(self.0.clone().map(|handle| Handle { accepted_file: None, ..handle }))
     }
 
     /// Whether the client has a cache directory.
@@ -233,16 +261,21 @@ impl CachedRange {
 
     /// Writes a state to the file, unless that has a newer one. Returns at once.
     pub(crate) fn persist(&self, stamp: ResponseStamp, state: LazySnapshot) {
-        if let Some(handle) = &self.0 {
-            handle.writer().persist(stamp, state);
+        let Some(handle) = &self.0 else { return };
+        if handle.accepted_file.is_some() {
+            // Otherwise they would keep older values, such as a password that was changed.
+            handle.range.response_file.refresh(stamp, state.clone());
+            handle.range.shared_accepted_file.refresh(stamp, state.clone());
         }
+        handle.writer().persist(stamp, state);
     }
 
     /// Removes the files if etcd has denied access to the keys, so that no program starts with them.
     pub(crate) fn clear_if_denied(&self, error: &Error) {
         if let Some(handle) = self.0.as_ref().filter(|_| error.kind() == ErrorKind::PermissionDenied) {
             *locked(&handle.range.newest) = LatestResponse::Withheld;
-            handle.range.writers().for_each(CacheFileWriter::withhold);
+            handle.range.writers().for_each(|writer| writer.withhold());
+            handle.range.removes_other_files.store(true, Ordering::Relaxed);
             handle.range.denied_at.send_replace(Some(SuspendAwareInstant::now()));
         }
     }

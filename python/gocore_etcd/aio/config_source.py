@@ -81,12 +81,13 @@ class ConfigSource(DocumentSource):
         self,
         version: int | None = None,
         *,
+        to_revision: int | None = None,
         if_revision: int | None = None,
         message: str = "",
         timeout: Timeout = DEFAULT,
     ) -> int:
         """Save exactly the bytes of a version again, as :meth:`gocore_etcd.ConfigSource.rollback`."""
-        return await run_async(self._rollback(version, if_revision, message, timeout))
+        return await run_async(self._rollback(version, to_revision, if_revision, message, timeout))
 
     async def forget_history(self, *, timeout: Timeout = DEFAULT) -> None:
         """Delete all recorded versions and their stored content, as :meth:`gocore_etcd.ConfigSource.forget_history`."""

@@ -6,7 +6,7 @@ use std::time::SystemTime;
 
 use gocore_etcd_core::bridge::{ForkGuarded, Runtime, Timeout, new_error, stream_until_end};
 use gocore_etcd_core::config::engine::CustomSource;
-use gocore_etcd_core::config::{ConfigVersion, HistoryOptions};
+use gocore_etcd_core::config::{ConfigVersion, HistoryOptions, RollbackTarget};
 use gocore_etcd_core::{
     ConfigChange, ConfigSourceOptions, Document as CoreDocument, ErrorKind, EtcdSource, FileSource, Result, Source,
 };
@@ -88,28 +88,30 @@ impl ConfigSource {
         catch_errors(py, op, || self.prepare(Call::read(op, timeout_ns), list, convert))
     }
 
-    /// Starts reading the document of a version, or the one before the last change; the result is a `Document`.
+    /// Starts reading the document of a version, or of the one before the newest; the result is a `Document`.
     fn load_version(&self, py: Python<'_>, timeout_ns: Option<i64>, version: Option<i64>) -> PyResult<Operation> {
         let op = "config.load_version";
         let load = |location: Location| async move { location.require_etcd(op)?.load_version(version).await };
         catch_errors(py, op, || self.prepare(Call::read(op, timeout_ns), load, document_to_py))
     }
 
-    /// Starts saving a version again, or undoing the last change; the result is the new revision.
+    /// Starts returning to a revision or a version, or undoing the newest version; the result is the new revision.
     fn rollback(
         &self,
         py: Python<'_>,
         timeout_ns: Option<i64>,
         version: Option<i64>,
+        to_revision: Option<i64>,
         if_revision: Option<i64>,
         message: String,
     ) -> PyResult<Operation> {
         let op = "config.rollback";
+        let target = to_revision.map_or(version.into(), RollbackTarget::Revision);
         let save = |location: Location| async move {
             let source = location.require_etcd(op)?.with_message(&message);
             match if_revision {
-                Some(revision) => source.rollback_if(version, revision).await,
-                None => source.rollback(version).await,
+                Some(revision) => source.rollback_if(target, revision).await,
+                None => source.rollback(target).await,
             }
         };
         catch_errors(py, op, || {

@@ -31,12 +31,18 @@ def test_a_wrong_save_is_undone_and_a_manager_follows(api, client, until):
     with pytest.raises(NotFoundError, match="no version 9"):
         source.rollback(9)
     source.rollback(message="undone")
+    with pytest.raises(ConflictError, match="version 4 is itself a rollback"):
+        source.rollback()
     until(lambda: manager.get() == {"port": 80, "zip": "01234"})
     manager.write({"port": 81, "zip": "01234"})
     manager.stop_watch()
     assert [each.action for each in source.history()][1:] == ["save", "rollback to version 2", "save"]
     source.forget_history()
     assert source.history() == []
+    with pytest.raises(InvalidArgumentError, match="to_revision"):
+        source.rollback(1, to_revision=first)
+    source.rollback(to_revision=first)
+    assert source.load().nested() == {"port": 80}
 
 
 def test_a_password_leaves_the_history_only_if_it_is_changed_before_the_history_is_forgotten(client):

@@ -233,17 +233,17 @@ def test_a_restarted_program_may_start_with_the_last_accepted_settings(endpoint,
     assert "the last accepted one applies" in str(error)
 
 
-@pytest.mark.parametrize("their_cache", ["ours", "theirs"])
-def test_programs_overwrite_each_others_last_accepted_settings_only_if_they_share_a_cache_dir(
-    endpoint, prefix, client, tmp_path, their_cache
+@pytest.mark.parametrize("theirs", [("ours", "app"), ("ours", "other"), ("theirs", "app")])
+def test_programs_overwrite_each_others_last_accepted_settings_only_with_one_cache_dir_and_one_name(
+    endpoint, prefix, client, tmp_path, theirs
 ):
-    def read(cache):
+    def read(cache, name):
         with Client(endpoint, prefix=prefix, cache_dir=tmp_path / cache) as program:
             options = {"validate": lambda it: it["port"] > 0, "start_with_last_accepted": True}
-            return config.Manager("app", {"port": 80}, source=program.config_source("app"), **options).read()["port"]
+            return config.Manager(name, {"port": 80}, source=program.config_source("app"), **options).read()["port"]
 
-    for cache, saved in [("ours", 81), (their_cache, 8080)]:
+    for program, saved in [(("ours", "app"), 81), (theirs, 8080)]:
         client.config_source("app").save({"port": saved})
-        assert read(cache) == saved
+        assert read(*program) == saved
     client.config_source("app").save({"port": 0})
-    assert read("ours") == (8080 if their_cache == "ours" else 81)
+    assert read("ours", "app") == (8080 if theirs == ("ours", "app") else 81)

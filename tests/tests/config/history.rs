@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use futures_util::future::try_join_all;
-use gocore_etcd_core::config::{HistoryOptions, Map};
+use gocore_etcd_core::config::{HistoryOptions, Map, RollbackTarget};
 use gocore_etcd_core::etcd_client::Permission;
 use gocore_etcd_core::{Client, Document, ErrorKind, EtcdSource, Range};
 use gocore_etcd_tests::fixtures::{WAIT_TIMEOUT, client, client_of, client_of_user};
@@ -58,7 +58,7 @@ async fn each_change_is_one_version_in_the_revision_of_its_save_and_changes_by_o
     assert!(!own.host.is_empty() || !cfg!(target_os = "linux"));
     assert_eq!(source.load_version(3).await.expect("version").to_yaml(), "a: 1\nb: 010\n");
     assert_eq!(source.load_version(4).await.expect("version"), json("{}"));
-    expect_error(ErrorKind::NotFound, source.rollback(5).await);
+    expect_error(ErrorKind::NotFound, source.load_version(5).await);
 
     let mut watch = no_history.watch().expect("watch");
     next(&mut watch).await;
@@ -155,65 +155,118 @@ async fn a_damaged_version_gives_an_error_with_its_key_and_does_not_stop_the_his
 }
 
 #[tokio::test]
-async fn the_last_change_is_undone_also_if_it_was_not_recorded() {
-    let (server, client, no_history) = server_with_source().await;
-    let (source, kv) = (source_with_history(&client), client.kv());
-    let previous = async || {
-        for _ in 0..7 {
-            kv.put("/other", "").await.expect("put");
-        }
-        source.load_version(None).await.map(|document| document.to_json())
+async fn a_bare_rollback_undoes_the_newest_version_and_stores_an_empty_document_in_place_of_nothing() {
+    let (_server, client, _) = server_with_source().await;
+    let source = source_with_history(&client);
+    let undo = async || {
+        let previous = source.load_version(None).await.expect("the previous document").to_json();
+        source.rollback(None).await.expect("rollback");
+        assert_eq!(source.load().await.expect("load").to_json(), previous);
+        previous
     };
-    expect_error(ErrorKind::NotFound, previous().await);
+    expect_error(ErrorKind::NotFound, source.rollback(None).await);
     source.save(&json(r#"{"a": 1}"#)).await.expect("save");
-    expect_error(ErrorKind::NotFound, previous().await);
-    for key in ["b", "c"] {
-        kv.put(format!("{PREFIX}{key}"), "2").await.expect("put");
+    assert_eq!(undo().await, "{}");
+    client.kv().delete(Range::prefix(PREFIX)).await.expect("delete");
+    source.save(&json(r#"{"a": 2}"#)).await.expect("save");
+    assert_eq!(undo().await, "{}");
+    for value in [3, 4] {
+        source.save(&json(&format!(r#"{{"a": {value}}}"#))).await.expect("save");
     }
-    no_history.save(&no_history.load().await.expect("load")).await.expect("a save without a change");
-    assert_eq!(previous().await.expect("a put"), r#"{"a":1,"b":2}"#);
-    kv.delete(format!("{PREFIX}a")).await.expect("delete");
-    assert_eq!(previous().await.expect("a deleted key"), r#"{"a":1,"b":2,"c":2}"#);
-    kv.delete(Range::prefix(PREFIX)).await.expect("delete");
-    assert_eq!(previous().await.expect("a deleted document"), r#"{"b":2,"c":2}"#);
-    let revision = kv.put(format!("{PREFIX}d"), "3").await.expect("put");
-    assert_eq!(previous().await.expect("a delete and a put, as the Go package saves"), r#"{"b":2,"c":2}"#);
-    server.client().await.kv_client().compact(revision, None).await.expect("compact");
-    source.rollback(None).await.expect("to the newest version");
-    assert_eq!(actions(&source).await, ["1 save", "2 changed by others", "3 rollback to version 1"]);
+    assert_eq!(undo().await, r#"{"a":3}"#);
+    let rollbacks: Vec<_> = actions(&source).await.into_iter().filter(|it| it.contains("rollback")).collect();
+    assert_eq!(
+        rollbacks,
+        ["2 rollback to an empty configuration", "5 rollback to version 3 (empty)", "8 rollback to version 6"]
+    );
 }
 
 #[tokio::test]
-async fn after_a_compaction_no_more_than_the_last_unrecorded_change_is_undone() {
-    const RECORDED: &str = "{a: 1, b: 1, c: 1}";
-    let (server, client, no_history) = server_with_source().await;
-    let (source, yaml) = (source_with_history(&client), |text| Document::from_yaml(text).expect("YAML"));
-    for (saves, is_undone) in [
-        (&["{a: 1, b: 2, d: 2}"][..], true),
-        (&[RECORDED, "{a: 1, b: 2, c: 1}"], true),
-        (&["{a: 1, b: 2, c: 1}", "{a: 1, b: 2, c: 2}"], false),
-        (&["{a: 1, b: 1, c: 1, d: 2}", "{a: 2, b: 1, c: 1, d: 2}"], false),
-        (&["{a: 1, b: 1}", "{a: 1, b: 2}"], false),
-        (&["{a: 1, b: 2, c: 1}", "{a: 1, b: 2}"], false),
-    ] {
-        source.save(&yaml(RECORDED)).await.expect("save");
-        let version = source.history().await.expect("history").last().expect("a version").version;
-        let mut revision = 0;
-        for save in saves {
-            // As a manager does, this writes only the differences.
-            let loaded = no_history.load().await.expect("load");
-            revision = no_history.save_if(&yaml(save), loaded.revision()).await.expect("save");
-        }
-        server.client().await.kv_client().compact(revision, None).await.expect("compact");
-        assert_eq!(source.load_version(None).await.is_ok(), is_undone, "{saves:?}");
-        if let Err(error) = source.rollback(None).await {
-            let names_version = error.to_string().contains(&format!("to version {version} undoes them all"));
-            assert!(error.kind() == ErrorKind::NotFound && names_version, "{error}");
-        }
-        let expected = if is_undone { RECORDED } else { saves[saves.len() - 1] };
-        assert_eq!(source.load().await.expect("load").to_json(), yaml(expected).to_json(), "{saves:?}");
+async fn a_bare_rollback_refuses_what_it_would_have_to_guess_and_names_a_target() {
+    let (_server, client, no_history) = server_with_source().await;
+    let source = source_with_history(&client);
+    let assert_refused = async |kind, advice: &str| {
+        let before = stored(&client).await;
+        expect_error(kind, source.load_version(None).await);
+        let error = expect_error(kind, source.rollback(None).await).to_string();
+        assert!(error.contains(&format!("try a rollback to {advice}")), "{error}");
+        assert_eq!(stored(&client).await, before);
+    };
+    for value in [1, 2] {
+        source.save(&document_with_leaves(1, value)).await.expect("save");
+    }
+    source.rollback(None).await.expect("rollback");
+    assert_refused(ErrorKind::Conflict, "version 2").await;
+
+    source.save(&document_with_leaves(1, 4)).await.expect("save");
+    let unrecorded = no_history.save(&document_with_leaves(1, 5)).await.expect("save");
+    assert_refused(ErrorKind::Conflict, "version 4").await;
+
+    source.forget_history().await.expect("forget");
+    assert_refused(ErrorKind::NotFound, &format!("revision {}", unrecorded - 1)).await;
+    // This changes nothing, and records version 1 as `changed by others`. It has replaced more than nothing.
+    source.save(&document_with_leaves(1, 5)).await.expect("save");
+    assert_refused(ErrorKind::NotFound, "revision").await;
+}
+
+#[tokio::test]
+async fn a_rollback_to_a_revision_needs_no_history_but_a_revision_that_etcd_has() {
+    let (server, _client, source) = server_with_source().await;
+    let first = source.save(&json(r#"{"a": 1}"#)).await.expect("save");
+    source.save(&json(r#"{"b": 2}"#)).await.expect("save");
+    let mut last = 0;
+    for (revision, expected) in [(first, r#"{"a":1}"#), (first - 1, "{}")] {
+        last = source.rollback(RollbackTarget::Revision(revision)).await.expect("rollback");
+        assert_eq!(source.load().await.expect("load").to_json(), expected);
+    }
+    server.client().await.kv_client().compact(last, None).await.expect("compact");
+    for (revision, kind) in
+        [(first, ErrorKind::NotFound), (last + 9, ErrorKind::NotFound), (0, ErrorKind::InvalidArgument)]
+    {
+        expect_error(kind, source.rollback(RollbackTarget::Revision(revision)).await);
     }
 }
+
+#[tokio::test]
+async fn a_history_of_0_15_opens_whole_and_shows_its_rollback() {
+    let (_server, client, source) = server_with_source().await;
+    for (key, value) in HISTORY_OF_0_15 {
+        client.kv().put(format!("/go-core/{key}"), *value).await.expect("put");
+    }
+    assert_eq!(actions(&source).await, ["1 changed by others", "2 set port", "3 delete", "4 rollback to version 2"]);
+    let second = &source.history().await.expect("history")[1];
+    assert_eq!((second.user.as_str(), second.message.as_str()), ("alice", "why"));
+    for (version, expected) in [(1, "port: 80\n"), (2, "port: 81\n"), (4, "port: 81\n")] {
+        assert_eq!(source.load_version(version).await.expect("a version").to_yaml(), expected);
+    }
+    assert!(expect_error(ErrorKind::Conflict, source.rollback(None).await).to_string().contains("itself a rollback"));
+    source.rollback(3).await.expect("to the deletion");
+    assert_eq!(source.load().await.expect("load").to_json(), "{}");
+}
+
+/// What the command line of 0.15.0 has stored.
+const HISTORY_OF_0_15: &[(&str, &str)] = &[
+    (".gocore-history/app/doc/000000000001/089e3cc5a9e742e7aae0c8f13f46527d/000000", "4 2 port 80\n"),
+    (".gocore-history/app/doc/000000000002/1d51c92007f149a4fed8e9605a091742/000000", "4 2 port 81\n"),
+    (".gocore-history/app/doc/000000000004/1d51c92007f149a4fed8e9605a091742/000000", "4 2 port 81\n"),
+    (
+        ".gocore-history/app/log/000000000001",
+        r#"{"time":1799136957,"action":"changed by others","size":12,"digest":"089e3cc5a9e742e7aae0c8f13f46527d","others_revision":2}"#,
+    ),
+    (
+        ".gocore-history/app/log/000000000002",
+        r#"{"time":1799136957,"action":"set port","user":"alice","host":"host1","message":"why","size":12,"digest":"1d51c92007f149a4fed8e9605a091742"}"#,
+    ),
+    (
+        ".gocore-history/app/log/000000000003",
+        r#"{"time":1799136957,"action":"delete","user":"alice","host":"host1","size":0,"digest":"0db4d9615d9334210333fb31d05e1cb9"}"#,
+    ),
+    (
+        ".gocore-history/app/log/000000000004",
+        r#"{"time":1799136957,"action":"rollback to version 2","user":"alice","host":"host1","size":12,"digest":"1d51c92007f149a4fed8e9605a091742"}"#,
+    ),
+    ("config/app/port", "81"),
+];
 
 #[tokio::test]
 async fn a_save_whose_response_was_lost_has_one_version_and_a_rollback_with_an_old_revision_conflicts() {

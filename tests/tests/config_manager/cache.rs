@@ -5,7 +5,7 @@ use std::path::Path;
 use std::time::{Duration, SystemTime};
 
 use gocore_etcd_core::config::Manager;
-use gocore_etcd_core::{Client, ClientConfig, Descriptor, ErrorKind, EtcdSource, Range};
+use gocore_etcd_core::{Client, ClientConfig, Descriptor, ErrorKind, Range};
 use gocore_etcd_tests::fixtures::client_of;
 use gocore_etcd_tests::{Log, Proxy, Server, eventually};
 
@@ -104,28 +104,47 @@ async fn a_refused_configuration_is_not_what_the_next_start_starts_with() {
     client.config_source("app").expect("a source").load().await.expect("a source without a manager accepts it");
     client.close().await.expect("close");
 
-    proxy.black_hole();
+    proxy.reset_and_refuse_connections();
     let client = lazy_client(&proxy.endpoint(), cache.path()).await;
     let read = tokio::time::timeout(SHORT_TIMEOUT, etcd_manager(&client).read()).await;
     assert_eq!(read.expect("at once").expect("read").server.port, 80);
 }
 
 #[tokio::test]
-async fn a_source_whose_etcd_is_slow_does_not_return_its_last_document_for_ever() {
+async fn a_short_job_gets_each_change_from_a_distant_etcd() {
     let server = Server::plain().await;
     let (cache, proxy) = (tempfile::tempdir().expect("a directory"), Proxy::start(server.address()));
     let direct = client_of(&server).await;
-    let port =
-        async |source: &EtcdSource| source.load().await.expect("load").get("port").and_then(|port| port.as_i64());
-    for value in [80, 81] {
-        direct.kv().put(format!("{PREFIX}port"), value.to_string()).await.expect("put");
+    for (value, has_manager) in [(80, false), (81, false), (82, true), (83, true)] {
+        direct.kv().put(format!("{PREFIX}server.port"), value.to_string()).await.expect("put");
         let client = lazy_client(&proxy.endpoint(), cache.path()).await;
         let source = client.config_source("app").expect("a source");
-        eventually(WAIT_TIMEOUT, "the stored value", async || (port(&source).await == Some(value)).then_some(())).await;
+        let port = match has_manager {
+            true => Some(etcd_manager(&client).read().await.expect("read").server.port.into()),
+            false => source.load().await.expect("load").get("server.port").and_then(|port| port.as_i64()),
+        };
+        assert_eq!(port, Some(value));
         client.close().await.expect("close");
-        // The round trip is longer than a source waits before it uses the cache.
-        proxy.delay(Duration::from_millis(300));
+        // The round trip is longer than a watch waits before it uses the cache, and than the first probe waits.
+        proxy.delay(Duration::from_millis(600));
     }
+}
+
+#[tokio::test]
+async fn a_load_uses_the_cache_after_the_request_timeout_even_if_its_own_is_longer() {
+    let server = Server::plain().await;
+    let cache = cache_before_a_refused_port(&server).await;
+    let client = lazy_client(&server.endpoint(), cache.path()).await;
+    client.config_source("app").expect("a source").load().await.expect("load");
+    client.close().await.expect("close");
+    make_a_day_old(cache.path());
+
+    server.freeze();
+    let config = ClientConfig::new([server.endpoint()]).lazy(true).cache_dir(cache.path());
+    let client = Client::connect(config.request_timeout(Duration::from_secs(1))).await.expect("connect");
+    let source = client.config_source("app").expect("a source").with_timeout(DAY);
+    tokio::time::timeout(WAIT_TIMEOUT, source.load()).await.expect("in time").expect("the cached document");
+    assert_eq!(etcd_manager(&client).read().await.expect("read").server.port, 81);
 }
 
 #[tokio::test]
@@ -179,34 +198,6 @@ async fn a_manager_whose_overlay_was_empty_starts_at_once_and_reports_that_etcd_
     assert!(manager.last_error().is_some());
     server.thaw();
     eventually(WAIT_TIMEOUT, "etcd is back", async || manager.last_error().is_none().then_some(())).await;
-}
-
-#[tokio::test]
-async fn a_late_answer_is_what_the_next_start_starts_with() {
-    let server = Server::plain().await;
-    let (cache, proxy) = (tempfile::tempdir().expect("a directory"), Proxy::start(server.address()));
-    let direct = client_of(&server).await;
-    let port = async |client: &Client| {
-        let document = client.config_source("app").expect("a source").load().await.expect("load");
-        document.get("port").and_then(|port| port.as_i64())
-    };
-    direct.kv().put(format!("{PREFIX}port"), "80").await.expect("put");
-    let client = lazy_client(&proxy.endpoint(), cache.path()).await;
-    assert_eq!(port(&client).await, Some(80));
-    client.close().await.expect("close");
-    let [file] = files(cache.path()).try_into().expect("one file");
-    let before = fs::read(&file).expect("read");
-
-    direct.kv().put(format!("{PREFIX}port"), "81").await.expect("put");
-    server.freeze();
-    let client = lazy_client(&proxy.endpoint(), cache.path()).await;
-    assert_eq!(port(&client).await, Some(80));
-    server.thaw();
-    eventually(WAIT_TIMEOUT, "the file has changed", async || (fs::read(&file).ok()? != before).then_some(())).await;
-    client.close().await.expect("close");
-
-    proxy.black_hole();
-    assert_eq!(port(&lazy_client(&proxy.endpoint(), cache.path()).await).await, Some(81));
 }
 
 #[tokio::test]
@@ -310,26 +301,36 @@ async fn the_age_keeps_growing_when_etcd_returns_with_a_refused_configuration() 
 }
 
 #[tokio::test]
-async fn a_manager_that_reads_once_starts_with_the_late_answer_of_its_last_run() {
+async fn managers_with_one_directory_keep_what_each_has_accepted() {
     let server = Server::plain().await;
     let (cache, direct) = (tempfile::tempdir().expect("a directory"), client_of(&server).await);
-    let client = lazy_client(&server.endpoint(), cache.path()).await;
-    etcd_manager(&client).write(settings("a", 81)).await.expect("write");
-    client.close().await.expect("close");
-    direct.kv().put(format!("{PREFIX}server.port"), "82").await.expect("put");
+    for (stored, name, limit, expected) in [(10, "web", 100, 10), (500, "worker", 1000, 500), (500, "web", 100, 10)] {
+        direct.kv().put(format!("{PREFIX}server.port"), stored.to_string()).await.expect("put");
+        let client = lazy_client(&server.endpoint(), cache.path()).await;
+        let manager = Manager::new(name, settings("a", 1))
+            .source(client.config_source("app").expect("a source"))
+            .validate(move |it: &Settings| if it.server.port <= limit { Ok(()) } else { Err("too high") })
+            .start_with_last_accepted(true);
+        assert_eq!(manager.read().await.expect("read").server.port, expected, "{name}");
+        client.close().await.expect("close");
+    }
+}
 
-    let contents = || files(cache.path()).iter().filter_map(|file| fs::read(file).ok()).collect::<Vec<_>>();
-    let before = contents();
-    server.freeze();
+#[tokio::test]
+async fn no_file_keeps_a_value_that_a_manager_has_replaced() {
+    let server = Server::plain().await;
+    let (cache, direct) = (tempfile::tempdir().expect("a directory"), client_of(&server).await);
+    direct.kv().put(format!("{PREFIX}host"), "retired").await.expect("put");
     let client = lazy_client(&server.endpoint(), cache.path()).await;
-    assert_eq!(etcd_manager(&client).read().await.expect("read").server.port, 81);
-    server.thaw();
-    eventually(WAIT_TIMEOUT, "the answer is written", async || (contents() != before).then_some(())).await;
+    client.config_source("app").expect("a source").load().await.expect("load");
     client.close().await.expect("close");
 
-    server.freeze();
+    direct.kv().put(format!("{PREFIX}host"), "current").await.expect("put");
     let client = lazy_client(&server.endpoint(), cache.path()).await;
-    assert_eq!(etcd_manager(&client).read().await.expect("read").server.port, 82);
+    etcd_manager(&client).read().await.expect("read");
+    client.close().await.expect("close");
+    let is_current = |file| String::from_utf8_lossy(&fs::read(file).expect("read")).contains("current");
+    assert_eq!(files(cache.path()).into_iter().map(is_current).collect::<Vec<_>>(), [true, true]);
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use gocore_etcd_core::config::Manager;
-use gocore_etcd_core::{Client, ClientConfig, ErrorKind};
+use gocore_etcd_core::{Client, ClientConfig, Document, ErrorKind, Range};
 use gocore_etcd_tests::fixtures::client_of;
 use gocore_etcd_tests::{Proxy, Server};
 use tempfile::TempDir;
@@ -34,6 +34,49 @@ async fn writing_the_cached_values_fails_without_etcd_and_an_update_leaves_them_
     assert_eq!(manager.update(|_| settings("a", 80)).await.expect_err("update").kind(), ErrorKind::Unavailable);
     assert_eq!(*manager.get(), settings("a", 80));
     assert!(manager.last_error().is_some());
+}
+
+#[tokio::test]
+async fn saving_a_cached_document_is_a_conflict_if_and_only_if_etcd_has_other_values() {
+    let port = |port: i32| Document::from_yaml(&format!("port: {port}")).expect("YAML");
+    let server = Server::plain().await;
+    let direct = client_of(&server).await;
+    for (cached, stored, watches) in
+        [(Some(80), 80, false), (Some(80), 81, false), (Some(80), 81, true), (None, 81, false)]
+    {
+        let (cache, proxy) = (tempfile::tempdir().expect("a directory"), Proxy::start(server.address()));
+        let config = ClientConfig::new([proxy.endpoint()]).cache_dir(cache.path());
+        direct.kv().delete(Range::prefix("/go-core/config/")).await.expect("delete");
+        let earlier = Client::connect(config.clone()).await.expect("connect");
+        let source = earlier.config_source("app").expect("a source");
+        match cached {
+            Some(cached) => drop(source.save(&port(cached)).await.expect("save")),
+            None => drop(source.load().await.expect_err("nothing is stored")),
+        }
+        earlier.close().await.expect("close");
+        let revision = direct.config_source("app").expect("a source").save(&port(stored)).await.expect("save");
+        server.client().await.compact(revision, None).await.expect("compact");
+
+        proxy.reset_and_refuse_connections();
+        let client = Client::connect(config.lazy(true)).await.expect("connect");
+        let source = client.config_source("app").expect("a source");
+        let given = match watches {
+            true => source.watch().expect("a watch").next().await.expect("the cached state").document,
+            false => source.load().await.ok(),
+        };
+        assert_eq!(given.map(|it| it.to_yaml()), cached.map(|it| port(it).to_yaml()));
+        proxy.end_fault();
+        client.kv().get("/any").await.expect("etcd is back");
+        if cached != Some(stored) {
+            for _ in 0..2 {
+                assert_eq!(source.save(&port(1)).await.expect_err("outdated").kind(), ErrorKind::Conflict);
+            }
+            assert_eq!(source.load().await.expect("load").to_yaml(), port(stored).to_yaml());
+        }
+        source.save(&port(2)).await.expect("save");
+        direct.kv().put("/go-core/config/app/port", "3").await.expect("put");
+        source.save(&port(4)).await.expect("later saves have no condition");
+    }
 }
 
 #[tokio::test]

@@ -10,7 +10,14 @@ use serde_json::Value;
 use crate::shell::Shell;
 
 const EXIT_NOT_FOUND: i32 = 66;
+const EXIT_CONFLICT: i32 = 75;
 const EXIT_DENIED: i32 = 77;
+
+/// The arguments of `config` in the command that an error suggests.
+fn suggested_command(error: &str) -> Vec<&str> {
+    let (_, command) = error.split_once("try `gocore-etcd config ").expect(error);
+    command.split_once('`').expect(error).0.split(' ').collect()
+}
 
 async fn history_actions(shell: &Shell) -> Vec<String> {
     let history = shell.config(&["history", "app", "--json"], 0).await.out;
@@ -105,12 +112,12 @@ async fn a_user_without_the_permission_saves_and_a_warning_names_the_permission(
         let set = shell.config(&["set", "app", "port", port], 0).await;
         assert!(set.err.contains("readwrite on the prefix /go-core/.gocore-history/app/"), "{set:?}");
     }
-    shell.config(&["rollback", "app"], 0).await;
+    let denied = shell.config(&["rollback", "app"], EXIT_DENIED).await;
+    let preview = suggested_command(&denied.err);
+    assert!(shell.config(&preview, 0).await.out.contains("-port: 2\n+port: 1\n"));
+    shell.config(&preview.into_iter().filter(|word| *word != "--dry-run").collect::<Vec<_>>(), 0).await;
     assert_eq!(shell.config(&["get", "app", "port"], 0).await.out, "1\n");
 
-    let revision =
-        server.client().await.put("/go-core/config/other/a", "", None).await.unwrap().header().unwrap().revision();
-    server.client().await.compact(revision, None).await.unwrap();
     for command in [
         "history app",
         "rollback app",
@@ -122,34 +129,6 @@ async fn a_user_without_the_permission_saves_and_a_warning_names_the_permission(
         let denied = shell.config(&command.split(' ').collect::<Vec<_>>(), EXIT_DENIED).await;
         assert!(denied.err.contains("permission read") && denied.err.contains("/.gocore-history/app/"), "{denied:?}");
     }
-}
-
-#[tokio::test]
-async fn a_rollback_undoes_an_unrecorded_change_that_restored_the_newest_version() {
-    // Needs its own server: a rollback searches only etcd's newest revisions for a key that was added and deleted.
-    let server = Server::plain().await;
-    let shell =
-        Shell::open().await.with_env("ETCDCTL_ENDPOINTS", server.endpoint()).with_env("GOCORE_ETCD_PREFIX", "/go-core");
-    let kv = client_of(&server).await.kv();
-    let roll_back_and_get = async || {
-        shell.config(&["rollback", "app"], 0).await;
-        shell.config(&["get", "app"], 0).await.out
-    };
-    shell.config(&["set", "app", "a", "1"], 0).await;
-    shell.config(&["set", "app", "a", "2"], 0).await;
-    assert_eq!(shell.config(&["history", "app"], 0).await.err, "");
-    kv.put("/go-core/config/app/b", "2").await.unwrap();
-    assert!(shell.config(&["history", "app"], 0).await.err.contains("not recorded"));
-    kv.delete("/go-core/config/app/b").await.unwrap();
-    kv.put("/other", "").await.unwrap();
-    assert_eq!(roll_back_and_get().await, "a: 2\nb: 2\n");
-    for value in ["3", "2"] {
-        kv.put("/go-core/config/app/b", value).await.unwrap();
-    }
-    assert_eq!(roll_back_and_get().await, "a: 2\nb: 3\n");
-    // Writing the same value again is no change.
-    kv.put("/go-core/config/app/b", "3").await.unwrap();
-    assert_eq!(roll_back_and_get().await, "a: 2\nb: 2\n");
 }
 
 #[tokio::test]
@@ -167,25 +146,34 @@ async fn malformed_values_and_nested_configurations_are_not_changed_silently() {
     assert!(shell.config(&["rollback", "app", "1"], 0).await.err.contains("keys such as eu/port"));
     let forget = shell.config(&["forget", "app/eu", "--allow-nested-name"], 0).await;
     assert!(
-        forget.err.contains("`gocore-etcd config forget app`") && forget.err.contains("`config rollback`"),
+        forget.err.contains("`gocore-etcd config forget app`") && forget.err.contains("`config rollback --revision`"),
         "{forget:?}"
     );
 }
 
 #[tokio::test]
-async fn a_rollback_refuses_several_compacted_changes_and_names_the_command_that_undoes_them() {
-    let shell = Shell::with_own_server().await;
+async fn a_rollback_refuses_unrecorded_changes_and_a_rollback_and_names_the_command() {
+    let shell = Shell::open().await;
+    let stored = async || shell.config(&["get", "app"], 0).await.out;
     shell.config(&["set", "app", "a", "1"], 0).await;
-    let first_save = shell.config(&["rollback", "app"], EXIT_NOT_FOUND).await;
-    assert!(!first_save.err.contains("them all"), "{first_save:?}");
-    shell.config(&["set", "app", "a", "2", "--no-history"], 0).await;
-    let last = shell.config(&["set", "app", "b", "2", "--no-history", "--json"], 0).await.json();
-    shell.server.client().await.compact(last["revision"].as_i64().unwrap(), None).await.unwrap();
-    for flags in [&[][..], &["--dry-run"]] {
-        let refused = shell.config(&[&["rollback", "app"], flags].concat(), EXIT_NOT_FOUND).await;
-        assert!(refused.err.ends_with("to undo them all: gocore-etcd config rollback app 1\n"), "{refused:?}");
-        assert_eq!(shell.config(&["get", "app"], 0).await.out, "a: 2\nb: 2\n");
+    shell.config(&["set", "app", "b", "2", "--no-history"], 0).await;
+    for (before, after) in [("a: 1\nb: 2\n", "a: 1\n"), ("a: 1\n", "a: 1\nb: 2\n")] {
+        let previewed = shell.config(&["rollback", "app", "--dry-run"], EXIT_CONFLICT).await;
+        let refused = shell.config(&["rollback", "app"], EXIT_CONFLICT).await;
+        assert_eq!(suggested_command(&previewed.err), suggested_command(&refused.err));
+        assert_eq!(stored().await, before);
+        shell.config(&suggested_command(&refused.err), 0).await;
+        assert_eq!(stored().await, after);
     }
-    shell.config(&["rollback", "app", "1"], 0).await;
-    assert_eq!(shell.config(&["get", "app"], 0).await.out, "a: 1\n");
+    shell.config(&["rollback", "app", "--if-version", "4"], 0).await;
+    assert_eq!(stored().await, "a: 1\n");
+}
+
+#[tokio::test]
+async fn a_rollback_undoes_the_first_change() {
+    let shell = Shell::open().await;
+    shell.config(&["set", "app", "a", "1"], 0).await;
+    assert!(shell.config(&["rollback", "app", "--dry-run"], 0).await.out.contains("-a: 1\n"));
+    shell.config(&["rollback", "app"], 0).await;
+    assert_eq!(shell.config(&["get", "app", "--json"], 0).await.out, "{}\n");
 }

@@ -42,6 +42,38 @@ async fn a_difference_shows_that_a_secret_has_changed_but_not_its_value() {
 }
 
 #[tokio::test]
+async fn a_pipe_gets_the_paths_of_changed_strings_and_a_terminal_their_values() {
+    let (shell, file) = (Shell::open().await, tempfile::NamedTempFile::new().unwrap());
+    let path = file.path().to_str().unwrap();
+    fs::write(path, "{jwt: hush1, gone: hush2, hosts: [a, hush3], pool: 1}").unwrap();
+    shell.config(&["import", "app", path], 0).await;
+    shell.client.kv().put(shell.client.key(["config", "app", "broken"]), "[hush4").await.unwrap();
+    fs::write(path, "{jwt: hush5, pepper: hush6, hosts: [a, hush7], pool: 2, password: s3cret}").unwrap();
+    let commands: [(&[&str], _); 3] = [
+        (&["diff", "app", path], 1),
+        (&["import", "app", path, "--dry-run"], 0),
+        (&["rollback", "app", "1", "--dry-run"], 0),
+    ];
+    for (command, code) in commands {
+        let piped = shell.config(command, code).await;
+        assert!(!format!("{piped:?}").contains("hush") && piped.err.matches("--show-values").count() == 1, "{piped:?}");
+        let shown = shell.config(&[command, &["--show-values"]].concat(), code).await;
+        assert!(shown.out.contains("hush4") && !shown.out.contains("s3cret") && !shown.err.contains("--show-values"));
+    }
+    let out = shell.config(&["diff", "app", path], 1).await.out;
+    for line in
+        [r#"+jwt: "<string, changed>""#, r#"-gone: "<string>""#, r#"+pepper: "<string>""#, "# hosts[1]: ", "+pool: 2"]
+    {
+        assert!(out.contains(line), "{line}: {out}");
+    }
+
+    let (screen, terminal) = open_terminal();
+    let mut diff = shell.command(&["config", "diff", "app", path]).stdout(terminal).spawn().unwrap();
+    assert!(!shown_until(&screen, "hush6").await.contains("s3cret"));
+    assert_eq!(diff.wait().await.unwrap().code(), Some(1));
+}
+
+#[tokio::test]
 async fn the_history_masks_names_in_a_map_of_secrets_and_messages_with_a_password() {
     let shell = Shell::open().await;
     shell.config(&["set", "app", "tokens.hush", "alice", "-m", "for https://u:hush@host"], 0).await;
@@ -117,7 +149,7 @@ async fn a_difference_shows_no_unchanged_string_and_no_changed_one_with_the_name
         fs::write(path, old).unwrap();
         shell.config(&["import", "app", path], 0).await;
         fs::write(path, &new).unwrap();
-        let out = shell.config(&["diff", "app", path], 1).await.out;
+        let out = shell.config(&["diff", "app", path, "--show-values"], 1).await.out;
         assert!(out.contains(shown) && !out.contains("hush"), "{new}: {out}");
     }
     shell.config(&["set", "app", "api_keys_prod.hush", "1", "-m", "was api_key_prod=hush"], 0).await;

@@ -7,13 +7,15 @@ use crate::base::sync::locked;
 use crate::base::tasks::PendingRead;
 use crate::base::time::Deadline;
 use crate::base::{blocking, error};
-use crate::protocol::kv_client::Snapshot;
+use crate::protocol::kv_client::{KvClient, Snapshot};
 
-/// How long to wait for etcd.
+/// How long a watch or a view waits for etcd, and how long a load waits at least.
 const FIRST_WAIT: Duration = Duration::from_millis(500);
 /// The wait if another request of this client has already been unanswered for that long. A program that starts several
 /// loads or views in sequence must not wait the full time for each.
 const LATER_WAIT: Duration = Duration::from_millis(100);
+/// The most that a load leaves of its caller's timeout, for reading the file and for validating its content.
+const MAX_TIME_TO_FINISH: Duration = Duration::from_millis(500);
 
 /// A last known state.
 #[derive(Clone, Debug)]
@@ -63,8 +65,39 @@ impl CacheFallback {
     /// # Cancel safety
     /// Safe.
     pub(crate) async fn cached_when_overdue(&mut self) -> Cached {
-        for due in self.due {
-            due.wait_until_passed().await;
+        self.cached_after(self.overdue()).await
+    }
+
+    /// Waits until etcd's response is late. That is enough for a caller whose watch will catch up.
+    pub(crate) fn overdue(&self) -> impl Future<Output = ()> + Send + use<> {
+        let deadlines = self.due;
+        async move {
+            for due in deadlines {
+                due.wait_until_passed().await;
+            }
+        }
+    }
+
+    /// Waits until etcd has failed, or the caller's timeout is about to end. A caller that reads only once must wait
+    /// that long: it would never see a change of an etcd that is merely distant.
+    pub(crate) fn failed(&self, kv: &KvClient) -> impl Future<Output = ()> + Send + use<> {
+        let (overdue, transport, timeout) = (self.overdue(), kv.transport().clone(), kv.request_timeout());
+        let callers_timeout = Deadline::from_task_scope().remaining().unwrap_or(Duration::MAX);
+        let limit = Deadline::after(timeout.min(callers_timeout - MAX_TIME_TO_FINISH.min(callers_timeout / 4)));
+        async move {
+            // An endpoint that is down may be back already. The request finds that out meanwhile.
+            let unreachable = async {
+                overdue.await;
+                transport.all_endpoints_failed(timeout).await;
+            };
+            // Both ends mean the same.
+            let _ = limit.run_within(unreachable).await;
+        }
+    }
+
+    async fn cached_after(&mut self, due: impl Future<Output = ()>) -> Cached {
+        if self.handle.is_some() {
+            due.await;
         }
         while self.handle.is_some() && !self.was_read {
             if let Some(cached) = self.read().await {
@@ -74,19 +107,20 @@ impl CacheFallback {
         std::future::pending().await
     }
 
-    /// Waits for a response of etcd. If it does not come in time, or etcd cannot be reached, returns the last known
-    /// state, if there is one.
+    /// Waits for a response of etcd. If `due` ends first, or etcd cannot be reached, returns the last known state, if
+    /// there is one.
     ///
     /// # Errors
     /// Those of `response`.
     pub(crate) async fn or_cached<T>(
         &mut self,
         response: impl Future<Output = error::Result<T>>,
+        due: impl Future<Output = ()>,
     ) -> error::Result<ResponseOrCached<T>> {
         let response = tokio::select! {
             biased;
             response = response => response,
-            cached = self.cached_when_overdue() => return Ok(ResponseOrCached::Cached(cached)),
+            cached = self.cached_after(due) => return Ok(ResponseOrCached::Cached(cached)),
         };
         match response {
             Err(error) if error.is_retryable() => self.read().await.map(ResponseOrCached::Cached).ok_or(error),
@@ -150,9 +184,9 @@ fn last_known(handle: &Handle) -> Result<Option<Cached>, String> {
 /// Reads the handle's file. For a configuration manager, returns etcd's last response instead if that is newer than
 /// what the manager has accepted. A manager that refuses this response falls back to [`last_accepted`].
 fn newest_file(handle: &Handle) -> Result<Option<Cached>, String> {
-    let in_handle_file = read(handle.writer());
-    let from_etcd =
-        handle.is_for_config_manager.then(|| read(&handle.range.response_file).unwrap_or_default()).flatten();
+    let Some(accepted_file) = &handle.accepted_file else { return read(&handle.range.response_file) };
+    let in_handle_file = read_accepted(handle, accepted_file);
+    let from_etcd = read(&handle.range.response_file).unwrap_or_default();
     match (in_handle_file, from_etcd) {
         (Ok(Some(accepted)), Some(from_etcd)) if accepted.age <= from_etcd.age => Ok(Some(accepted)),
         (_, Some(from_etcd)) => Ok(Some(from_etcd)),
@@ -168,11 +202,17 @@ pub(super) fn last_accepted(handle: &Handle, after_a_response: bool) -> Result<O
         LatestResponse::Received { .. } => after_a_response,
         LatestResponse::Withheld => false,
     };
-    let writer = &handle.range.accepted_file;
+    let Some(writer) = handle.accepted_file.as_ref().filter(|_| is_allowed) else { return Ok(None) };
     match writer.content() {
-        _ if !is_allowed => Ok(None),
         Some((snapshot, age)) => Ok(Some(Cached { snapshot, age })),
-        None => read(writer),
+        None => read_accepted(handle, writer),
+    }
+}
+
+fn read_accepted(handle: &Handle, own_file: &CacheFileWriter) -> Result<Option<Cached>, String> {
+    match read(own_file)? {
+        None => read(&handle.range.shared_accepted_file),
+        own => Ok(own),
     }
 }
 

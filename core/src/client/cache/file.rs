@@ -17,6 +17,8 @@ const ABANDONED_AGE: Duration = Duration::from_secs(60 * 60);
 /// How many characters of the key prefix are in the name of a file. They only make the name readable.
 const MAX_PREFIX_CHARS: usize = 80;
 
+const EXTENSION: &str = ".cache";
+
 /// A file with the last known state of one range of keys.
 #[derive(Debug)]
 pub(super) struct CacheFile {
@@ -32,11 +34,13 @@ impl CacheFile {
         let sanitize = |c: char| if c.is_ascii_alphanumeric() || "-.".contains(c) { c } else { '_' };
         let readable: String = identity.prefix.trim_matches('/').chars().take(MAX_PREFIX_CHARS).map(sanitize).collect();
         // A configuration manager has its own file, because it does not cache documents that it has refused.
-        let managed = if identity.is_for_config_manager { "\nmanaged" } else { "" };
+        let managed = if identity.manager.is_some() { "\nmanaged" } else { "" };
         let hash = checksum(format!("{}\n{}{managed}", identity.cluster, identity.prefix).as_bytes());
+        let manager = identity.manager.as_ref().filter(|name| !name.is_empty());
+        let manager = manager.map_or(String::new(), |name| format!("-{:016x}", checksum(name.as_bytes())));
         Self {
             directory: directory.to_owned(),
-            name: format!("{readable}-{hash:016x}.cache"),
+            name: format!("{readable}-{hash:016x}{manager}{EXTENSION}"),
             identity,
             is_clean: AtomicBool::new(false),
         }
@@ -80,10 +84,24 @@ impl CacheFile {
 
     /// Removes the file, if there is one.
     pub(super) fn remove(&self) -> io::Result<()> {
-        match fs::remove_file(self.path()) {
-            Err(error) if error.kind() != io::ErrorKind::NotFound => Err(error),
-            _ => Ok(()),
+        remove(&self.path())
+    }
+
+    /// The file of the manager with this name, for the same keys.
+    pub(super) fn of_manager(&self, name: &str) -> Self {
+        Self::new(&self.directory, CacheIdentity { manager: Some(name.to_owned()), ..self.identity.clone() })
+    }
+
+    /// Removes the files of the same keys that are named after a manager, except those in `kept`.
+    pub(super) fn remove_files_of_managers(&self, kept: &[PathBuf]) -> io::Result<()> {
+        let prefix = format!("{}-", self.of_manager("").name.trim_end_matches(EXTENSION));
+        for entry in fs::read_dir(&self.directory)? {
+            let entry = entry?;
+            if entry.file_name().to_string_lossy().starts_with(&prefix) && !kept.contains(&entry.path()) {
+                remove(&entry.path())?;
+            }
         }
+        Ok(())
     }
 
     /// Removes the temporary files of programs that were killed while they wrote this file.
@@ -136,6 +154,13 @@ impl CacheFile {
             Err(error) => Err(error.to_string()),
             Ok((content, age)) => Ok(Some((decode(&self.identity, &content)?, age))),
         }
+    }
+}
+
+fn remove(path: &Path) -> io::Result<()> {
+    match fs::remove_file(path) {
+        Err(error) if error.kind() != io::ErrorKind::NotFound => Err(error),
+        _ => Ok(()),
     }
 }
 

@@ -19,9 +19,9 @@ pub(super) struct CacheIdentity {
     pub(super) cluster: String,
     /// The prefix of all keys.
     pub(super) prefix: String,
-    /// Whether a configuration manager decides what is cached. A configuration source without a manager also caches
-    /// configurations that a manager has refused.
-    pub(super) is_for_config_manager: bool,
+    /// The name of the configuration manager that decides what is cached. A configuration source without a manager also
+    /// caches configurations that a manager has refused. Empty in the file that all managers shared up to 0.15.0.
+    pub(super) manager: Option<String>,
 }
 
 #[derive(Clone, PartialEq, Message)]
@@ -34,6 +34,8 @@ struct Header {
     revision: i64,
     #[prost(bool, tag = "4")]
     is_for_config_manager: bool,
+    #[prost(string, tag = "5")]
+    manager: String,
 }
 
 #[derive(Clone, PartialEq, Message)]
@@ -47,8 +49,10 @@ struct Entry {
 }
 
 pub(super) fn encode(identity: &CacheIdentity, snapshot: Snapshot) -> Vec<u8> {
-    let CacheIdentity { cluster, prefix, is_for_config_manager } = identity.clone();
-    let header = Header { cluster, prefix, revision: snapshot.revision, is_for_config_manager };
+    let CacheIdentity { cluster, prefix, manager } = identity.clone();
+    let is_for_config_manager = manager.is_some();
+    let manager = manager.unwrap_or_default();
+    let header = Header { cluster, prefix, revision: snapshot.revision, is_for_config_manager, manager };
     let mut content = header.encode_length_delimited_to_vec();
     for KeyValue { key, value, mod_revision, .. } in snapshot.kvs {
         content.extend(Entry { key, value, mod_revision }.encode_length_delimited_to_vec());
@@ -68,8 +72,8 @@ pub(super) fn decode(identity: &CacheIdentity, file: &[u8]) -> Result<Snapshot, 
         return Err(DAMAGED);
     }
     let header = Header::decode_length_delimited(&mut content).map_err(|_| DAMAGED)?;
-    let Header { cluster, prefix, revision, is_for_config_manager } = header;
-    if (CacheIdentity { cluster, prefix, is_for_config_manager }) != *identity {
+    let Header { cluster, prefix, revision, is_for_config_manager, manager } = header;
+    if (CacheIdentity { cluster, prefix, manager: is_for_config_manager.then_some(manager) }) != *identity {
         return Err("it belongs to other endpoints, another user or other keys");
     }
     let mut kvs = Vec::new();
@@ -92,7 +96,7 @@ pub(super) fn checksum(bytes: &[u8]) -> u64 {
 /// The fuzz target: a snapshot that was read is the same after it was written again. It adds the checksum.
 #[cfg(any(test, feature = "fuzz"))]
 pub(crate) fn fuzz(content: &[u8]) {
-    let identity = CacheIdentity { cluster: "/".into(), prefix: String::new(), is_for_config_manager: false };
+    let identity = CacheIdentity { cluster: "/".into(), prefix: String::new(), manager: None };
     drop(decode(&identity, content));
     let Ok(read) = decode(&identity, &[VERSION, &checksum(content).to_le_bytes(), content].concat()) else { return };
     assert_eq!(decode(&identity, &encode(&identity, read.clone())), Ok(read));

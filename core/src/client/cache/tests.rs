@@ -33,7 +33,7 @@ async fn revision_on_disk(config: &ClientConfig) -> Option<i64> {
 
 async fn fallback_revision(range: &CachedRange) -> Option<i64> {
     let unavailable = async { Err::<(), _>(Error::new(ErrorKind::Unavailable, "test").with_retryable(true)) };
-    match range.fallback().or_cached(unavailable).await {
+    match range.fallback().or_cached(unavailable, std::future::pending()).await {
         Ok(ResponseOrCached::Cached(cached)) => Some(cached.snapshot.revision),
         _ => None,
     }
@@ -69,18 +69,18 @@ async fn a_client_that_has_had_a_response_never_gets_an_older_state() {
     let directory = tempfile::tempdir().unwrap();
     let (config, tasks) = (config(directory.path()), Tasks::new());
     // `managed` selects the cache file that a configuration manager uses.
-    range(&config, &tasks).managed().persist(stamp(1), lazy_snapshot(1));
+    range(&config, &tasks).managed("app").persist(stamp(1), lazy_snapshot(1));
     close(&tasks).await;
     let cache = Cache::new(&config, &config.resolve().unwrap().addresses, &Tasks::new());
-    assert_eq!(fallback_revision(&cache.range("/a/").managed()).await, Some(1));
+    assert_eq!(fallback_revision(&cache.range("/a/").managed("app")).await, Some(1));
     cache.range("/a/").record_response(stamp(3), &lazy_snapshot(3));
     cache.range("/a/").record_response(stamp(2), &lazy_snapshot(2));
-    assert_eq!(fallback_revision(&cache.range("/a/").managed()).await, Some(3));
+    assert_eq!(fallback_revision(&cache.range("/a/").managed("app")).await, Some(3));
 
     (0..MAX_RANGES).for_each(|number| drop(cache.range(&format!("/b/{number}/"))));
     assert!(locked(&cache.0.as_ref().unwrap().ranges).by_prefix.len() < MAX_RANGES);
     assert_eq!(
-        fallback_revision(&cache.range("/a/").managed()).await,
+        fallback_revision(&cache.range("/a/").managed("app")).await,
         None,
         "the response is forgotten, but not that there was one"
     );
@@ -181,12 +181,59 @@ async fn a_client_without_permission_never_starts_from_the_cache() {
     cached.persist(stamp(1), lazy_snapshot(1));
     close(&tasks).await;
     let refused = || Error::new(ErrorKind::PermissionDenied, "test");
-    let response = cached.fallback().or_cached(async { Err::<(), _>(refused()) }).await;
+    let response = cached.fallback().or_cached(async { Err::<(), _>(refused()) }, std::future::pending()).await;
     assert_eq!(response.err().map(|error| error.kind()), Some(ErrorKind::PermissionDenied));
     let tasks = Tasks::new();
     range(&config, &tasks).clear_if_denied(&refused());
     close(&tasks).await;
     assert_eq!(revision_on_disk(&config).await, None);
+}
+
+#[tokio::test]
+async fn a_denial_also_removes_the_files_of_managers_that_do_not_run() {
+    let directory = tempfile::tempdir().unwrap();
+    let (config, tasks) = (config(directory.path()), Tasks::new());
+    let cache = Cache::new(&config, &config.resolve().unwrap().addresses, &tasks);
+    for prefix in ["/a/", "/other/"] {
+        cache.range(prefix).managed("web").persist(stamp(1), lazy_snapshot(1));
+    }
+    close(&tasks).await;
+    let tasks = Tasks::new();
+    range(&config, &tasks).clear_if_denied(&Error::new(ErrorKind::PermissionDenied, "test"));
+    close(&tasks).await;
+    let left: Vec<_> = std::fs::read_dir(directory.path()).unwrap().map(|it| it.unwrap().file_name()).collect();
+    assert!(left.len() == 1 && left[0].to_string_lossy().starts_with("other-"), "{left:?}");
+}
+
+/// What 0.15.0 has written for the endpoint 127.0.0.1:37401: a source's file with `port: 81`, and a manager's with 80.
+const FILES_OF_0_15: [(&str, &[u8]); 2] = [
+    ("go-core_config_app-48b930dcb99ba4eb.cache", b"gocore_etcd cache 1\x0a\xffB\x8a\x8b{\xe7\xbeR3\x0a\x17@http://127.0.0.1:37401\x12\x14/go-core/config/app/\x18\x06 \x01 \
+          \x0a\x18/go-core/config/app/port\x12\x0280\x18\x06"),
+    ("go-core_config_app-9b27ad2f67456b40.cache", b"gocore_etcd cache 1\x0a}vpbI\x05\x9cV1\x0a\x17@http://127.0.0.1:37401\x12\x14/go-core/config/app/\x18\x07 \
+          \x0a\x18/go-core/config/app/port\x12\x0281\x18\x07"),
+];
+
+#[tokio::test]
+async fn the_files_of_0_15_are_read_and_then_kept_up_to_date() {
+    let directory = tempfile::tempdir().unwrap();
+    for (name, content) in FILES_OF_0_15 {
+        std::fs::write(directory.path().join(name), content).unwrap();
+    }
+    let config = ClientConfig::new(["127.0.0.1:37401"]).lazy(true).cache_dir(directory.path());
+    let open = |tasks| Cache::new(&config, &config.resolve().unwrap().addresses, tasks).range("/go-core/config/app/");
+    let tasks = Tasks::new();
+    let cached = open(&tasks);
+    assert_eq!(cached.fallback().cached_when_overdue().await.snapshot.kvs[0].value, b"81");
+    let mut accepted = cached.managed("web").last_accepted(false).await.unwrap().snapshot;
+    assert_eq!((&*accepted.kvs[0].key, &*accepted.kvs[0].value), (&b"/go-core/config/app/port"[..], &b"80"[..]));
+
+    accepted.kvs[0].value = b"82".to_vec();
+    cached.managed("web").persist(stamp(9), LazySnapshot::new(false, move || accepted.clone()));
+    close(&tasks).await;
+    let next_tasks = Tasks::new();
+    for name in ["web", "not upgraded yet"] {
+        assert_eq!(open(&next_tasks).managed(name).last_accepted(false).await.unwrap().snapshot.kvs[0].value, b"82");
+    }
 }
 
 #[tokio::test]

@@ -71,6 +71,8 @@ struct Content {
     /// Its age at `known_at`. Not stored as an instant, because it may exceed the time since the machine started.
     age_then: Duration,
     known_at: SuspendAwareInstant,
+    /// If false, it only replaces a file that exists.
+    creates_file: bool,
 }
 
 impl Content {
@@ -105,8 +107,13 @@ impl CacheFileWriter {
         let state = LazySnapshot::new(copy.kvs.is_empty(), move || copy.clone());
         let mut progress = locked(&self.progress);
         if !progress.has_changed_file {
-            progress.content =
-                Some(Content { state, stamp: None, age_then: age, known_at: SuspendAwareInstant::now() });
+            progress.content = Some(Content {
+                state,
+                stamp: None,
+                age_then: age,
+                known_at: SuspendAwareInstant::now(),
+                creates_file: true,
+            });
         }
         Ok(Some((snapshot, age)))
     }
@@ -118,11 +125,22 @@ impl CacheFileWriter {
     }
 
     pub(super) fn persist(self: &Arc<Self>, stamp: ResponseStamp, state: LazySnapshot) {
+        self.replace_content(stamp, state, true);
+    }
+
+    /// As [`Self::persist`], but creates no file that this client would not have otherwise.
+    pub(super) fn refresh(self: &Arc<Self>, stamp: ResponseStamp, state: LazySnapshot) {
+        self.replace_content(stamp, state, false);
+    }
+
+    fn replace_content(self: &Arc<Self>, stamp: ResponseStamp, state: LazySnapshot, creates_file: bool) {
         let mut progress = locked(&self.progress);
         if progress.content.as_ref().and_then(|content| content.stamp).is_none_or(|known| stamp.supersedes(&known)) {
+            let withheld = progress.withheld.take().map(|(content, _)| content);
+            let creates_file = creates_file || progress.content.take().or(withheld).is_some_and(|it| it.creates_file);
+            let known_at = stamp.received_at;
             progress.content =
-                Some(Content { state, stamp: Some(stamp), age_then: Duration::ZERO, known_at: stamp.received_at });
-            progress.withheld = None;
+                Some(Content { state, stamp: Some(stamp), age_then: Duration::ZERO, known_at, creates_file });
             self.schedule(&mut progress, Step::Replace);
         }
     }
@@ -158,7 +176,9 @@ impl CacheFileWriter {
 
     /// Blocks on disk I/O.
     pub(super) fn write_if_missing(self: &Arc<Self>) {
-        let should_exist = |progress: &Progress| progress.content.is_some() && progress.next.is_none();
+        let should_exist = |progress: &Progress| {
+            progress.content.as_ref().is_some_and(|content| content.creates_file) && progress.next.is_none()
+        };
         let file_should_exist = should_exist(&locked(&self.progress));
         if file_should_exist && self.file.is_missing() {
             let mut progress = locked(&self.progress);
@@ -212,6 +232,9 @@ impl CacheFileWriter {
 
     fn apply(&self, step: Step, content: Option<Content>) -> io::Result<()> {
         let Some(content) = content else { return self.file.remove() };
+        if !content.creates_file && self.file.is_missing() {
+            return Ok(());
+        }
         if step == Step::Touch && self.file.touch(content.age())? {
             return Ok(());
         }

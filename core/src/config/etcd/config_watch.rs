@@ -98,8 +98,8 @@ impl EtcdSource {
 impl ConfigWatch {
     /// Waits for the next change and returns the whole document. The first call returns the current document.
     ///
-    /// The first call can return a cached document, as [`EtcdSource::load`] does. The next one returns the stored
-    /// document, if that differs.
+    /// The first call can return a [cached](EtcdSource::load) document, if etcd has not answered within half a second.
+    /// The next one returns the stored document, if that differs.
     ///
     /// Waits without a timeout, also while etcd is unavailable. A caller that is slow, or that was disconnected, may
     /// get the newest document without those in between. After etcd was restored from a backup without raising its
@@ -123,6 +123,9 @@ impl ConfigWatch {
             self.source.client.check_open(OP)?;
             if let Some(change) = self.tracker.next()? {
                 let age = self.age.take();
+                if age.is_none() {
+                    self.source.known.set_given_from_cache(None);
+                }
                 return Ok(ConfigChange { document: change.document.map(|document| document.with_age(age)), ..change });
             }
             // A manager asks for the next change when it has applied the last one.
@@ -154,8 +157,10 @@ impl ConfigWatch {
                 cached = self.fallback.cached_when_overdue() => {
                     let Cached { snapshot, age } = cached;
                     self.watch.staleness().start_from_cache(age);
+                    let stored = StoredState::read(&self.source.prefix, snapshot.revision, &snapshot.kvs);
+                    self.source.known.set_given_from_cache(Some(stored.clone()));
                     if !snapshot.kvs.is_empty() {
-                        self.tracker.start_from_cache(StoredState::read(&self.source.prefix, snapshot.revision, &snapshot.kvs));
+                        self.tracker.start_from_cache(stored);
                         self.age = Some(age);
                     } else if !self.source.known.is_for_config_manager {
                         // A manager already knows from its own load that the cached state is empty, and how old it is.
@@ -163,7 +168,10 @@ impl ConfigWatch {
                     }
                 }
                 deletion = check_deletion => match deletion {
-                    Deletion::Confirmed => return Ok(self.tracker.confirm_deletion()),
+                    Deletion::Confirmed => {
+                        self.source.known.set_given_from_cache(None);
+                        return Ok(self.tracker.confirm_deletion());
+                    }
                     Deletion::StillStored => self.tracker.postpone_deletion(),
                     Deletion::Unknown(failed) => {
                         tracing::debug!(%failed, "cannot read whether a configuration was deleted; will try again");

@@ -1,17 +1,17 @@
 //! The recorded versions of a configuration, and rolling back to one.
 //!
 //! `copy.rs` converts the stored keys to one value, and `log.rs` decides what a save adds and prunes; neither does I/O.
-//! `record.rs` saves, `conditions.rs` has the saves that depend on a version, and `previous.rs` finds the
-//! state before the last change. docs/storage-format.md has the format.
+//! `record.rs` saves, `conditions.rs` has the saves that depend on a version, and `target.rs` reads what
+//! a rollback stores. docs/storage-format.md has the format.
 //!
 //! Each version has an entry in the log, with its metadata, and a copy of the keys and values that were stored.
 
 use std::sync::Arc;
 
 use super::EtcdSource;
-use super::leaves::{Leaves, StoredState};
+use super::leaves::StoredState;
 use super::saved::Saved;
-use crate::base::error::{Error, ErrorKind, Result, printable};
+use crate::base::error::{ErrorKind, Result, printable};
 use crate::config::document::Document;
 use crate::protocol::kv_client::{KvClient, Range};
 
@@ -20,21 +20,16 @@ pub(crate) use self::copy::fuzz;
 use self::log::Log;
 pub use self::log::{ConfigVersion, HistoryOptions, version_with_digest};
 pub(super) use self::record::HistoryRecorder;
+pub use self::target::RollbackTarget;
+pub(super) use self::target::Suggest;
+use self::target::suggest_in_words;
 
 mod conditions;
 mod copy;
 mod keys;
 mod log;
-mod previous;
 mod record;
-
-/// What a rollback stores.
-struct RollbackTarget {
-    /// The values by key, without the configuration's prefix.
-    leaves: Leaves,
-    /// `version 3`, or `revision 1207` for a state that was not recorded.
-    name: String,
-}
+mod target;
 
 impl EtcdSource {
     /// Makes each save that changes something record a version: the time, the user, the host, and a copy of the stored
@@ -90,44 +85,51 @@ impl EtcdSource {
         Ok(self.read_log(&self.kv("config.history")).await?.versions())
     }
 
-    /// Reads the document of a version. With `None`, reads what [`EtcdSource::rollback`] would store. The document's
-    /// revision is 0. Sends two requests for a version.
+    /// Reads the document of a version, or of another [`RollbackTarget`]. With `None`, reads what
+    /// [`EtcdSource::rollback`] would store. The document's revision is 0. Sends two requests for a version.
     ///
     /// # Errors
-    /// [Those of any request](crate#errors). NotFound for a version that is unknown, was pruned, or is a deletion; and
-    /// for `None`, if the state before the last change is gone. Malformed if its entry or copy is damaged, or if it has
-    /// a value that is not valid YAML.
+    /// Those of [`EtcdSource::rollback`]. NotFound also for a version or a revision at which nothing was stored.
+    /// Malformed also if it has a value that is not valid YAML.
     ///
     /// # Cancel safety
     /// Safe: it only reads.
-    pub async fn load_version(&self, version: impl Into<Option<i64>>) -> Result<Document> {
+    pub async fn load_version(&self, version: impl Into<RollbackTarget>) -> Result<Document> {
         const OP: &str = "config.load_version";
-        let document = self.stored_version(OP, version.into()).await?.document(OP, &self.prefix)?;
-        Ok(document.unwrap_or_default())
+        let target = version.into();
+        match self.stored_version(OP, target, &suggest_in_words).await?.document(OP, &self.prefix)? {
+            None if target != RollbackTarget::Previous => {
+                Err(self.error(ErrorKind::NotFound, OP, format!("nothing was stored at {target}")))
+            }
+            document => Ok(document.unwrap_or_default()),
+        }
     }
 
     /// Saves exactly the bytes of a version again, in one revision, and returns that revision. It is a save like any
     /// other: watchers see one change, and a source with a [history](EtcdSource::with_history) records a new version.
     ///
-    /// With `None`, it undoes the last change. If changes were not recorded, it searches etcd's own revisions, and can
-    /// undo several changes, or an earlier one. So pass a version if you can. See "History" in `docs/configuration.md`.
+    /// With `None`, it undoes the newest recorded version. [`RollbackTarget::Revision`] restores a state that was not
+    /// recorded. If nothing was stored at the target, it saves an empty document. See "History" in
+    /// `docs/configuration.md`.
     ///
-    /// Sends four requests for a version. The very first save has no earlier version to return to. A configuration
-    /// includes those nested in it, so a rollback of `billing` also rolls back or deletes `billing/eu`.
+    /// Sends four requests for a version. A configuration includes those nested in it, so a rollback of `billing` also
+    /// rolls back or deletes `billing/eu`.
     ///
     /// Values that were written one by one may together exceed etcd's request limit. The save that replaces them gives
     /// no warning, and a rollback to them fails with ResourceExhausted; [`EtcdSource::load_version`] still reads them.
     ///
     /// # Errors
-    /// [Those of any request](crate#errors). NotFound for a version that is unknown, was pruned, or is a deletion; and
-    /// for `None`, if the state before the last change is gone. Malformed if its entry or copy is damaged.
-    /// Conflict if somebody else saves during the call. Nothing was written then. If the response was lost,
-    /// [`Error::maybe_applied`] is true. Repeat the call only with a `version`: without one, it may undo the first.
+    /// - [Those of any request](crate#errors). If the response was lost, [`maybe_applied`](crate::Error::maybe_applied)
+    ///   is true.
+    /// - NotFound for a version that is unknown or was pruned, and for a revision that etcd does not have.
+    /// - Malformed if the version's entry or copy is damaged.
+    /// - Conflict if somebody else saves during the call. With `None`, also if the newest version is not what is
+    ///   stored, or is itself a rollback. Nothing was written.
     ///
     /// # Cancel safety
     /// If the future is dropped, the version is saved completely or not at all.
-    pub async fn rollback(&self, version: impl Into<Option<i64>>) -> Result<i64> {
-        Ok(self.rollback_with_details(version.into(), None).await?.0.revision())
+    pub async fn rollback(&self, version: impl Into<RollbackTarget>) -> Result<i64> {
+        Ok(self.rollback_with_details(version.into(), None, &suggest_in_words).await?.0.revision())
     }
 
     /// As [`EtcdSource::rollback`], but only if the document has not changed since `revision`; see
@@ -135,14 +137,14 @@ impl EtcdSource {
     ///
     /// # Errors
     /// Those of [`EtcdSource::rollback`].
-    pub async fn rollback_if(&self, version: impl Into<Option<i64>>, revision: i64) -> Result<i64> {
-        Ok(self.rollback_with_details(version.into(), Some(revision)).await?.0.revision())
+    pub async fn rollback_if(&self, version: impl Into<RollbackTarget>, revision: i64) -> Result<i64> {
+        Ok(self.rollback_with_details(version.into(), Some(revision), &suggest_in_words).await?.0.revision())
     }
 
     /// Deletes all recorded versions and their copies, with one request. The configuration stays, and the next version
     /// is 1 again. To remove a password, change it first. etcd itself keeps deleted values until its next compaction.
-    /// Until then, a rollback can restore them. The versions of `billing` also contain a nested `billing/eu`, so forget
-    /// both.
+    /// Until then, a rollback to a revision can restore them. The versions of `billing` also contain a nested
+    /// `billing/eu`, so forget both.
     ///
     /// # Errors
     /// [Those of any request](crate#errors).
@@ -171,62 +173,40 @@ impl EtcdSource {
     /// configuration (`app/db` below `app`).
     pub(super) async fn rollback_with_details(
         &self,
-        version: Option<i64>,
+        target: RollbackTarget,
         revision: Option<i64>,
+        suggest: Suggest<'_>,
     ) -> Result<(Saved, String, Option<String>)> {
         const OP: &str = "config.rollback";
-        check_version(OP, version)?;
+        target.check(OP)?;
         self.recorder.check_history_message(OP)?;
         let kv = self.kv(OP);
         let current = match revision {
             Some(revision) => self.stored_at(&kv, revision).await?,
             None => super::read(&kv, &self.prefix, 0).await?,
         };
-        let RollbackTarget { leaves, name } = match version {
-            Some(version) => self.read_version(&kv, &self.read_log(&kv).await?, version).await?,
-            None => self.state_before_last_change(&kv, &current).await?,
-        };
+        let earlier = self.read_target(&kv, target, Some(&current), suggest).await?;
+        let name = earlier.name.clone();
+        let (leaves, action) = earlier.into_save(OP)?;
         let nested = current.leaves.iter().find(|(key, leaf)| {
             leaf.may_be_of_nested_config(key) && leaves.get(*key).is_none_or(|new| new.text != leaf.text)
         });
         let nested = nested.map(|(key, _)| printable(key));
-        let saved = self.replace_if_unchanged(&kv, &current, leaves, &format!("rollback to {name}")).await?;
+        let saved = self.replace_if_unchanged(&kv, &current, leaves, &action).await?;
         let saved = saved.ok_or_else(|| self.error(ErrorKind::Conflict, OP, "somebody else has saved meanwhile"))?;
         Ok((saved, name, nested))
     }
 
-    /// The keys and values of a version, or of the state before the last change.
-    pub(super) async fn stored_version(&self, op: &'static str, version: Option<i64>) -> Result<StoredState> {
-        check_version(op, version)?;
-        let kv = self.kv(op);
-        let target = match version {
-            Some(version) => self.read_version(&kv, &self.read_log(&kv).await?, version).await?,
-            None => self.state_before_last_change(&kv, &super::read(&kv, &self.prefix, 0).await?).await?,
-        };
-        Ok(StoredState { revision: 0, leaves: Arc::new(target.leaves) })
-    }
-
-    /// Reads the stored content of a version.
-    async fn read_version(&self, kv: &KvClient, log: &Log, version: i64) -> Result<RollbackTarget> {
-        let keys = &self.recorder.keys;
-        let not_found = |why: String| self.error(ErrorKind::NotFound, kv.op(), why);
-        let damaged = |key: String, what: &str| {
-            let error = Error::new(ErrorKind::Malformed, kv.op()).with_key(key);
-            error.with_detail(format!("the {what} of version {version} is damaged"))
-        };
-        let entry = log
-            .entry(version)
-            .ok_or_else(|| not_found(format!("there is no version {version}: {}", log.describe_range())))?;
-        let record = entry.record.as_ref().ok_or_else(|| damaged(keys.entry_key(version), "entry"))?;
-        if record.size == 0 {
-            return Err(not_found(format!("version {version} is a deletion, and has no document")));
-        }
-        let prefix = keys.copy_prefix(version, &record.digest);
-        let parts = kv.list_all(Range::prefix(prefix.as_str())).await?.kvs;
-        let bytes: Vec<u8> = parts.into_iter().flat_map(|part| part.value).collect();
-        let leaves = copy::decode(&bytes).filter(|_| copy::digest(&bytes) == record.digest);
-        let leaves = leaves.filter(|leaves| !leaves.is_empty()).ok_or_else(|| damaged(prefix, "copy"))?;
-        Ok(RollbackTarget { leaves, name: format!("version {version}") })
+    /// The keys and values that were stored at a target.
+    pub(super) async fn stored_version(
+        &self,
+        op: &'static str,
+        target: RollbackTarget,
+        suggest: Suggest<'_>,
+    ) -> Result<StoredState> {
+        target.check(op)?;
+        let earlier = self.read_target(&self.kv(op), target, None, suggest).await?;
+        Ok(StoredState { revision: 0, leaves: Arc::new(earlier.leaves) })
     }
 
     /// Reads all entries, and remembers them for the next save.
@@ -242,12 +222,5 @@ impl EtcdSource {
             Err(error) if error.kind() == ErrorKind::PermissionDenied => Ok(None),
             log => log.map(Some),
         }
-    }
-}
-
-fn check_version(op: &'static str, version: Option<i64>) -> Result<()> {
-    match version {
-        Some(..=0) => Err(Error::invalid(op, "version", "must be at least 1")),
-        _ => Ok(()),
     }
 }

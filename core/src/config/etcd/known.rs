@@ -1,6 +1,5 @@
 //! The values that a configuration source has last read or written, and which of them are written to the cache file.
 
-use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
@@ -21,14 +20,14 @@ pub(super) struct KnownState {
     pub(super) is_for_config_manager: bool,
     /// The values that were last given to the cache.
     last_cached: Mutex<Option<StoredState>>,
-    /// Whether the source is reading in the background.
-    pub(super) is_reading: AtomicBool,
+    /// The values that the program has got from the cache, until it gets etcd's or has saved.
+    given_from_cache: Mutex<Option<StoredState>>,
 }
 
 impl KnownState {
     pub(super) fn new(prefix: Arc<str>, cache: CachedRange, is_for_config_manager: bool) -> Arc<Self> {
-        let (newest, last_cached, is_reading) = Default::default();
-        Arc::new(Self { prefix, newest, cache, is_for_config_manager, last_cached, is_reading })
+        let (newest, last_cached, given_from_cache) = Default::default();
+        Arc::new(Self { prefix, newest, cache, is_for_config_manager, last_cached, given_from_cache })
     }
 
     pub(super) fn get(&self) -> Option<StoredState> {
@@ -59,13 +58,15 @@ impl KnownState {
         }
     }
 
-    /// As [`KnownState::record`], for a response that no caller gets. A manager cannot validate it before its next
-    /// start, so it goes to the cache file of sources without a manager.
-    pub(super) fn record_background_read(&self, stored: &StoredState, requested_at: SuspendAwareInstant) {
-        self.record(stored, requested_at);
-        if self.is_for_config_manager && all_values_parsed(stored) {
-            self.cache.unmanaged().persist(ResponseStamp::new(stored.revision, requested_at), self.snapshot(stored));
-        }
+    /// Notes that the program gets these values from the cache. With None, it knows what etcd has.
+    pub(super) fn set_given_from_cache(&self, cached: Option<StoredState>) {
+        // A manager makes its writes conditional itself.
+        *locked(&self.given_from_cache) = cached.filter(|_| !self.is_for_config_manager);
+    }
+
+    /// The only values that a save may replace, because the program has got them from the cache.
+    pub(super) fn given_from_cache(&self) -> Option<StoredState> {
+        locked(&self.given_from_cache).clone()
     }
 
     /// What caches the known values, if they belong to the document at `revision`.

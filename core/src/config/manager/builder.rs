@@ -188,8 +188,7 @@ impl<T: DeserializeOwned + Send + Sync + 'static, State> Manager<T, State> {
     /// etcd. Default: false, so that it fails to start.
     ///
     /// This concerns the first read and [`Manager::start_watch`]. It needs a client with a
-    /// [`cache_dir`](crate::ClientConfig::cache_dir) that no other program with this configuration uses. See "Rolling
-    /// out a change" in `docs/configuration.md`.
+    /// [`cache_dir`](crate::ClientConfig::cache_dir). See "Rolling out a change" in `docs/configuration.md`.
     ///
     /// A source in etcd with a value that is not valid YAML gets its last accepted document too, while the other sources
     /// load as usual. A file with invalid YAML still fails the start.

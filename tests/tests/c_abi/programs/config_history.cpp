@@ -71,10 +71,18 @@ int main(int argc, char **argv)
     }
 
     const auto previous = etcd::ConfigVersion::previous;
+    CHECK(thrown_by([&] { source.rollback(previous); }) == GOCORE_ETCD_STATUS_CONFLICT);
+    etcd::ConfigSaveOptions to_revision;
+    to_revision.to_revision = versions[2].revision;
+    CHECK(thrown_by([&] { source.rollback(1, to_revision); }) == GOCORE_ETCD_STATUS_INVALID_ARGUMENT);
+    CHECK(thrown_by([&] { source.save("{}", to_revision); }) == GOCORE_ETCD_STATUS_INVALID_ARGUMENT);
+    etcd::Error refused;
+    CHECK(source.rollback(previous, refused) == 0 && refused);
+    CHECK(await_result<int64_t>([&](auto done) { source.rollback_async(previous, to_revision, done); }) > first);
+    CHECK(zip() == "2");
+    CHECK(await_result<int64_t>([&](auto done) { source.save_from_async(file, {}, done); }) > first && zip() == "01234");
     CHECK(await_result<etcd::ConfigDocument>([&](auto done) { source.load_version_async(previous, {}, done); }).json ==
           R"({"zip":2})");
-    CHECK(await_result<int64_t>([&](auto done) { source.rollback_async(previous, {}, done); }) > first && zip() == "2");
-    CHECK(await_result<int64_t>([&](auto done) { source.save_from_async(file, {}, done); }) > first && zip() == "01234");
     const auto kept = await_result<std::vector<etcd::ConfigVersion>>([&](auto done) { source.history_async({}, done); });
     CHECK(kept.size() == 4 && kept[0].version == 3);
     CHECK(await_result<bool>([&](auto done) {

@@ -28,7 +28,7 @@ static void test_load_and_save(gocore_etcd_client *client)
     nested.allow_nested_name = 1;
     EXPECT(OK, gocore_etcd_config_source_open(client, "a/b", &nested, &source, &err));
     EXPECT(NOT_FOUND, gocore_etcd_config_source_load(source, 0, &json, &first, &err));
-    CHECK(json == NULL && first == 0);
+    CHECK(json == NULL && first == -1);
     check_refused(source, "[1]", "json: ");
     check_refused(source, "{\"a\":\n   }", "json: expected value at line 2 column 4");
 
@@ -107,13 +107,18 @@ static void on_saved(void *user_data, gocore_etcd_status status, int64_t revisio
 static void test_async_load_and_save(gocore_etcd_client *client)
 {
     gocore_etcd_config_source *source = open_source(client, "async");
+    gocore_etcd_config_save_options if_new = GOCORE_ETCD_CONFIG_SAVE_OPTIONS_INIT;
     struct call loaded;
     int64_t revision;
 
 #define SAVE(json) gocore_etcd_config_source_save_async(source, json, NULL, 0, on_saved, &record, on_free, &err)
     record_init(&record);
+    EXPECT(OK, gocore_etcd_config_source_load_async(source, 0, on_loaded, &record, on_free, &err));
+    if_new.if_revision = wait_for_result(&record, GOCORE_ETCD_STATUS_NOT_FOUND).number;
     EXPECT(OK, SAVE("{\"a\":1}"));
     revision = wait_for_result(&record, GOCORE_ETCD_STATUS_OK).number;
+    EXPECT(OK, gocore_etcd_config_source_save_async(source, "{}", &if_new, 0, on_saved, &record, on_free, &err));
+    CHECK(wait_for_result(&record, GOCORE_ETCD_STATUS_CONFLICT).number == -1);
     REFUSED("json", SAVE("{\"a\":}"));
     check_not_started(&record);
     /* The source may be freed while a call is in flight. */
@@ -145,7 +150,9 @@ static void test_a_save_keeps_its_condition_if_the_revision_goes_into_its_option
     EXPECT(CONFLICT, gocore_etcd_config_source_rollback(source, 1, &options, 0, revision, &err));
     *revision = -2;
     EXPECT(INVALID_ARGUMENT, gocore_etcd_config_source_save(source, "{\"a\":3}", &options, 0, revision, &err));
-    CHECK(*revision == 0);
+    CHECK(*revision == -1);
+    /* So a program that tries again keeps a condition. */
+    EXPECT(CONFLICT, gocore_etcd_config_source_save(source, "{\"a\":3}", &options, 0, revision, &err));
     check_document(source, "{\"a\":2}");
     gocore_etcd_config_source_free(source);
 }

@@ -5,7 +5,7 @@ use crate::protocol::kv_client::KeyValue;
 
 fn file(directory: &Path, endpoint: &str) -> CacheFile {
     let (cluster, prefix) = (endpoint.to_owned(), "/a/services/b c/".to_owned());
-    CacheFile::new(directory, CacheIdentity { cluster, prefix, is_for_config_manager: false })
+    CacheFile::new(directory, CacheIdentity { cluster, prefix, manager: None })
 }
 
 fn snapshot(size: usize) -> Snapshot {

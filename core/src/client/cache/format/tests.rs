@@ -4,7 +4,7 @@ use super::*;
 
 fn identity() -> CacheIdentity {
     let (cluster, prefix) = ("http://127.0.0.1:2379".to_owned(), "/a/config/b/".to_owned());
-    CacheIdentity { cluster, prefix, is_for_config_manager: false }
+    CacheIdentity { cluster, prefix, manager: None }
 }
 
 fn snapshot(values: &[(String, Vec<u8>, i64)]) -> Snapshot {
@@ -53,6 +53,6 @@ fn a_file_of_another_cluster_range_or_version_is_refused_with_the_reason() {
     };
     assert!(error_after(|identity| identity.cluster.push('1')).contains("other endpoints"));
     assert!(error_after(|identity| identity.prefix.push('1')).contains("other keys"));
-    assert!(error_after(|identity| identity.is_for_config_manager = true).contains("other keys"));
+    assert!(error_after(|identity| identity.manager = Some(String::new())).contains("other keys"));
     assert!(decode(&identity(), b"gocore_etcd cache 2\n...").unwrap_err().contains("another version"));
 }

@@ -1,11 +1,11 @@
 //! The condition that a version is the newest, and undoing a save on condition that it is the last.
 
 use super::copy;
+use super::target::{EarlierState, RollbackTarget};
 use crate::base::error::{ErrorKind, Result};
-use crate::config::document::Document;
-use crate::config::etcd::leaves::{Leaves, StoredState};
+use crate::config::etcd::EtcdSource;
+use crate::config::etcd::leaves::StoredState;
 use crate::config::etcd::saved::{RecordResult, Saved};
-use crate::config::etcd::{EtcdSource, plan};
 use crate::protocol::kv_client::KvClient;
 
 impl EtcdSource {
@@ -41,21 +41,17 @@ impl EtcdSource {
     }
 
     /// Stores again what a save has replaced. Fails with Conflict if another document is stored by now.
-    ///
-    /// In place of nothing, it stores an empty document, because a manager does not apply the deletion of its base.
     pub(in crate::config::etcd) async fn undo(&self, saved: &Saved) -> Result<Saved> {
         const OP: &str = "config.rollback";
         let unknown = || self.error(ErrorKind::PermissionDenied, OP, "a rollback needs the permission to read");
         let before = saved.before.as_ref().ok_or_else(unknown)?;
-        let (leaves, action) = match saved.version() {
-            _ if saved.has_created() => {
-                let empty = plan::leaves(&Document::default().leaves(OP)?, &Leaves::new());
-                (empty, "rollback to an empty configuration".to_owned())
-            }
+        let earlier = match saved.version() {
+            _ if saved.has_created() => EarlierState::nothing(),
             // A save records what it replaces, unless that is the newest version already.
-            Some(version @ 2..) => ((*before.leaves).clone(), format!("rollback to version {}", version - 1)),
-            _ => ((*before.leaves).clone(), format!("rollback to revision {}", before.revision)),
+            Some(version @ 2..) => EarlierState::new(RollbackTarget::Version(version - 1), (*before.leaves).clone()),
+            _ => EarlierState::new(RollbackTarget::Revision(before.revision), (*before.leaves).clone()),
         };
+        let (leaves, action) = earlier.into_save(OP)?;
         let kv = self.kv(OP);
         let mut undone = self.replace_if_unchanged(&kv, &saved.after, leaves.clone(), &action).await?;
         if undone.is_none() {

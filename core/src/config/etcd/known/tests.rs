@@ -27,7 +27,7 @@ async fn the_cache_is_up_to_date_only_if_it_matches_etcd() {
     }
 
     // For a configuration manager, a document is cached only after the manager has accepted it and called its approval.
-    let managed = KnownState::new(PREFIX.into(), cache.managed(), true);
+    let managed = KnownState::new(PREFIX.into(), cache.managed("app"), true);
     managed.record(&stored(5, "82"), SuspendAwareInstant::ZERO);
     assert!(!managed.is_cached(), "the manager has not accepted it yet");
     managed.approval(5).unwrap()();
