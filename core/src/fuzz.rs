@@ -21,7 +21,7 @@ pub const TARGETS: &[Target] = &[
         name: "yaml",
         run: config::fuzz::yaml,
         seeds: &[
-            "a: &x {b: 1.10, 'c': [no, ~, \"\\u00e9\"]} # note\nd:\n  <<: *x\n  ? e\n  : !!str |+\n    f\n\n---\ng: >\n h\n",
+            "a: &x {b: 1.10, 'c': [no, ~, \"\\u00e9\"]} # note\nd:\n  <<: *x\n  ? e\n  : !!str |+\n    f\n\ng: >\n h\n---\n",
             "// note\n{\"a\": [1e3, /* b */ \"//\",], \"c\": {\"$float\": \"inf\"}}",
         ],
     },

@@ -158,7 +158,12 @@ async fn an_import_of_which_only_a_part_would_be_read_stores_nothing() {
     let folder = tempfile::tempdir().unwrap();
     let file = folder.path().join("app.yaml").display().to_string();
     assert_success(&shell.run(&["config", "set", "app", "port", "1"]).await);
-    for (text, expected) in [(" host: a\nport: 2\n", "line 2"), ("---\n# A header.\n---\nport: 2\n", "line 3")] {
+    for (text, expected) in [
+        (" host: a\nport: 2\n", "line 2"),
+        ("---\n# A header.\n---\nport: 2\n", "line 3"),
+        ("a: 1\na: 2\n", "line 2"),
+        ("port: 2\npassword: !hush\n", "line 2"),
+    ] {
         fs::write(&file, text).unwrap();
         let import = shell.run(&["config", "import", "app", &file]).await;
         assert!(import.code == 65 && import.err.contains(expected), "{import:?}");
@@ -172,10 +177,10 @@ async fn values_stay_as_they_were_written_in_every_command() {
     let folder = tempfile::tempdir().unwrap();
     let file = folder.path().join("app.yaml").display().to_string();
     let yaml = "country: NO\nport: 80\nversion: 1.10\nzips: [01234]\n";
-    let utf16 = format!("\u{feff}{yaml}---\nother: 1\n").encode_utf16().flat_map(u16::to_le_bytes).collect::<Vec<_>>();
+    let utf16 = format!("\u{feff}{yaml}---\n").encode_utf16().flat_map(u16::to_le_bytes).collect::<Vec<_>>();
     fs::write(&file, utf16).unwrap();
     let import = shell.run(&["config", "import", "app", &file]).await;
-    assert!(import.code == 0 && import.err.contains("line 5, column 1: a second document"), "{import:?}");
+    assert_success(&import);
     assert_success(&shell.run(&["config", "diff", "app", &file]).await);
     assert_success(&shell.run(&["config", "edit", "app"]).await);
     assert_success(&shell.run(&["config", "set", "app", "zips.1", "00501"]).await);
@@ -283,10 +288,10 @@ async fn a_command_that_would_lose_values_is_refused_or_warns() {
     assert_success(&run(&["set", "config/eu", "port", "1", "--allow-nested-name"]).await);
     let folder = tempfile::tempdir().unwrap();
     let file = folder.path().join("app.yaml").display().to_string();
-    fs::write(&file, "a: 1\na: 2\n").unwrap();
+    fs::write(&file, "a: 1\nb: !tuple [2]\n").unwrap();
     let import = run(&["import", "config", &file]).await;
     assert!(
-        import.err.contains("line 2, column 1: this key occurs twice") && import.err.contains("eu/port"),
+        import.err.contains("line 2, column 4: the word with '!' is a tag") && import.err.contains("eu/port"),
         "{import:?}"
     );
 }

@@ -16,6 +16,7 @@ use serde::de::{DeserializeOwned, Deserializer, Error as _, Expected, Unexpected
 use super::json;
 use super::raw_value::{RawMap, RawValue};
 use super::value::{Map, Value};
+use super::yaml::is_long_integer;
 use access::Variant;
 use entries::Entries;
 use fields::Fields;
@@ -170,6 +171,8 @@ pub(crate) const DURATION_FIELDS: [&str; 2] = ["secs", "nanos"];
 /// For a string in place of these fields.
 pub(crate) const DURATION_ADVICE: &str = "for a string with a unit, give the field #[serde(with = \"config::duration\")], \
                                           or an Option #[serde(default, with = \"config::duration::option\")]";
+/// For an integer that is too long for its field.
+pub(crate) const LONG_INTEGER_ADVICE: &str = "integers have 64 bits";
 
 static EMPTY: LazyLock<RawMap> = LazyLock::new(RawMap::default);
 
@@ -221,6 +224,9 @@ impl<'de> Deserializer<'de> for Node<'de> {
         match integer {
             Some(Value::Int(value)) => self.visit_as(Kind::Int(value), visitor),
             Some(Value::Uint(value)) => self.visit_as(Kind::Uint(value), visitor),
+            _ if matches!(self.kind, Kind::Text(text) if is_long_integer(text)) => {
+                Err(self.mismatch(&visitor).with_advice(LONG_INTEGER_ADVICE))
+            }
             _ => Err(self.mismatch(&visitor)),
         }
     }
@@ -231,9 +237,9 @@ impl<'de> Deserializer<'de> for Node<'de> {
     fn deserialize_f64<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Mismatch> {
         self.recorder.asked(Asked::Scalar);
         match self.kind {
-            Kind::Text(text) => match text.parse() {
-                Ok(value) => self.visit_as(Kind::Float(value), visitor),
-                Err(_) => Err(self.mismatch(&visitor)),
+            Kind::Text(text) => match number::parse_float(text) {
+                Some(value) => self.visit_as(Kind::Float(value), visitor),
+                None => Err(self.mismatch(&visitor)),
             },
             _ => self.deserialize_any(visitor),
         }

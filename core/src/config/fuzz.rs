@@ -6,7 +6,7 @@ use super::etcd::stored_and_loaded;
 use super::letter_case::Matching;
 use super::path::Path;
 use super::value::Value;
-use super::yaml::edit_document;
+use super::yaml::{Heirs, edit_document};
 use crate::base::duration::{format_duration, parse_duration};
 
 /// The text before the first NUL, its document, and the text after the NUL.
@@ -30,7 +30,7 @@ pub(crate) fn yaml_edit(input: &[u8]) {
     new.entries.extend(entries.raw().entries.clone());
     // A null removes its entry.
     new.entries.retain(|name, _| !entries.nested().get(name).is_some_and(Value::is_null));
-    let Some(edited) = edit_document(text, &new) else { return };
+    let Ok(edited) = edit_document(text, &new, Heirs::MayRewrite) else { return };
     let read = Document::from_yaml(&edited).expect("edited YAML is read");
     assert_eq!(*read.nested(), new.to_plain_map(), "{edited:?}");
 }

@@ -1,21 +1,23 @@
 //! Documents as JSON text. This is the form in which the C interface passes them.
 
+mod unique_keys;
+
 use serde::de::IgnoredAny;
 
+use self::unique_keys::UniqueKeys;
 use super::value::{Map, Value};
+use super::yaml::is_long_integer;
 
 /// The only key of a map that represents a float without a JSON form.
 const FLOAT_KEY: &str = "$float";
 
+/// Refuses a repeated key. An integer of more than 64 bits becomes a string, as in YAML.
 pub(crate) fn parse(json: &str) -> Result<Value, serde_json::Error> {
-    let value = match serde_json::from_str(json) {
-        Ok(value) => value,
-        Err(error) => return parse(&blank_comments(json, true).filter(|clean| clean != json).ok_or(error)?),
-    };
-    if count_entries(&value) < count_keys(json) {
-        tracing::warn!("a JSON object has a repeated key; only its last value is used");
+    if let Err(error) = serde_json::from_str::<UniqueKeys>(json) {
+        return parse(&blank_comments(json, true).filter(|clean| clean != json).ok_or(error)?);
     }
-    Ok(decode_value(value))
+    let quoted = has_long_integer(json).then(|| quote_long_integers(json));
+    serde_json::from_str(quoted.as_deref().unwrap_or(json)).map(decode_value)
 }
 
 /// The text of a JSON object, with spaces in place of its `//` and `/* */` comments. None if it has no comments, or if
@@ -52,26 +54,23 @@ fn blank_comments(text: &str, trailing_commas: bool) -> Option<String> {
     String::from_utf8(bytes).ok().filter(|blanked| blanked.trim_start_matches('\u{feff}').trim_start().starts_with('{'))
 }
 
-fn count_entries(value: &Value) -> usize {
-    match value {
-        Value::List(items) => items.iter().map(count_entries).sum(),
-        Value::Map(entries) => entries.len() + entries.values().map(count_entries).sum::<usize>(),
-        _ => 0,
-    }
-}
-
-/// The number of keys in valid JSON: each is followed by a colon that is outside all strings.
-fn count_keys(json: &str) -> usize {
-    let (mut bytes, mut is_in_string, mut keys) = (json.bytes(), false, 0);
-    while let Some(byte) = bytes.next() {
-        match byte {
-            b'\\' => drop(bytes.next()),
-            b'"' => is_in_string = !is_in_string,
-            b':' if !is_in_string => keys += 1,
-            _ => {}
+/// Puts the integers of more than 64 bits in valid JSON into quotes.
+fn quote_long_integers(json: &str) -> String {
+    let (mut is_in_string, mut is_escaped) = (false, false);
+    let ends_token = |c: char| {
+        is_in_string ^= c == '"' && !is_escaped;
+        is_escaped = c == '\\' && !is_escaped;
+        !is_in_string && ",:[]{} \t\r\n".contains(c)
+    };
+    let mut quoted = String::with_capacity(json.len());
+    for token in json.split_inclusive(ends_token) {
+        let number = token.trim_end_matches([',', ']', '}', ' ', '\t', '\r', '\n']);
+        match is_long_integer(number) {
+            true => quoted.extend(["\"", number, "\"", &token[number.len()..]]),
+            false => quoted.push_str(token),
         }
     }
-    keys
+    quoted
 }
 
 /// Whether the text has so many digits in a row that they may be an integer of more than 64 bits.

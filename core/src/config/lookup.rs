@@ -5,7 +5,7 @@ use serde::de::DeserializeOwned;
 use super::de;
 use super::document::Document;
 use super::letter_case::Matching;
-use super::path::Path;
+use super::path::{Node, Path};
 use super::raw_value::{RawMap, RawValue};
 use super::value::Value;
 use super::value_kind::ValueKind;
@@ -30,6 +30,22 @@ pub fn typed_at<T: DeserializeOwned>(document: &Document, path: &str) -> Result<
     let root = document.raw();
     let malformed = |why: String| Error::new(ErrorKind::Malformed, OP).with_key(path).with_detail(why);
     de::read(raw_at(&root, path)?).map_err(|error| malformed(error.to_string()))
+}
+
+impl Document {
+    /// The keys of the map at a path, sorted, each with the path of its value. The empty path is the whole document.
+    ///
+    /// # Errors
+    /// Those of [`value_at`]. Malformed if the value is not a map.
+    #[doc(hidden)]
+    pub fn keys_at(&self, path: &str) -> Result<Vec<(String, String)>> {
+        let root = self.raw();
+        let entries = if path.is_empty() { Some(&root.entries) } else { raw_at(&root, path)?.entries() };
+        let no_map = || Error::new(ErrorKind::Malformed, OP).with_key(path).with_detail("expected a map");
+        let dot = if path.is_empty() { "" } else { "." };
+        let with_path = |key: &String| (key.clone(), format!("{path}{dot}{}", Path::of([key])));
+        Ok(entries.ok_or_else(no_map)?.keys().map(with_path).collect())
+    }
 }
 
 fn raw_at<'a>(root: &'a RawMap, path: &str) -> Result<&'a RawValue> {

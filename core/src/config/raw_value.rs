@@ -9,6 +9,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::mem::discriminant;
+use std::sync::Arc;
 
 use super::change::Change;
 use super::json;
@@ -27,7 +28,8 @@ pub enum RawValue {
     Scalar {
         /// The value by the rules of yaml.v2.
         value: Value,
-        /// What was written for a null, boolean or number without quotes and tag. Empty for a key without a value.
+        /// What was written for a null, boolean or number without quotes and tag. Empty for a key without a value. An
+        /// integer of more than 64 bits has its digits here, and as a string in `value`.
         text: Option<String>,
     },
     /// A list.
@@ -59,10 +61,21 @@ pub struct RawMap {
     pub(crate) is_from_variables: bool,
     /// Whether this is a whole document from etcd or its cache.
     pub(crate) is_from_etcd: bool,
+    /// In such a document, the values of which a part is not read.
+    pub(crate) partly_read: Option<Arc<Vec<PartlyRead>>>,
     /// Set if the map has taken the place of a lower layer's string or list that was not empty.
     pub(crate) replaces: Option<ValueKind>,
     /// For a map that is one variant of a union.
     pub(crate) variant: Option<Variant>,
+}
+
+/// A value in etcd with text that is not read, such as an unknown tag.
+#[derive(Debug, PartialEq)]
+pub(crate) struct PartlyRead {
+    /// In lower case, with dots.
+    pub(crate) path: String,
+    /// The key in etcd, and what is wrong where.
+    pub(crate) why: String,
 }
 
 /// The variant of a union type that a map of the defaults has. Other variants have another value in one entry, the tag.
@@ -119,6 +132,11 @@ impl RawValue {
             Self::Scalar { value: Value::Text(text), .. } | Self::EnvVariable { text, .. } => Some(text),
             _ => None,
         }
+    }
+
+    /// The same, unless it was written as a number.
+    pub(crate) fn as_written_str(&self) -> Option<&str> {
+        self.as_str().filter(|_| !self.is_long_integer())
     }
 
     /// Whether this is a null that was written as no text, as in `key:`.
@@ -186,10 +204,9 @@ impl RawValue {
         }
     }
 
-    /// Whether this was written as an integer of more than 64 bits, and so its value is a rounded float.
+    /// Whether this was written as an integer of more than 64 bits, and so its value is a string.
     pub(super) fn is_long_integer(&self) -> bool {
-        matches!(self, Self::Scalar { value: Value::Float(_), text: Some(text) }
-            if json::has_long_integer(text) && !text.contains(['.', 'e', 'E']))
+        matches!(self, Self::Scalar { value: Value::Text(_), text: Some(_) })
     }
 
     /// Whether this or a value inside it is such an integer.
@@ -213,6 +230,7 @@ impl RawValue {
     fn add_changed_by_json(&self, paths: &mut PathList) {
         let mut below = |key: &str, value: &Self| paths.below(key, |paths| value.add_changed_by_json(paths));
         match self {
+            _ if self.is_long_integer() => {}
             Self::Scalar { value, text: Some(text) } if !value.is_null() && *text != json::write_value(value) => {
                 paths.add_current();
             }

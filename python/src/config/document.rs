@@ -42,8 +42,7 @@ impl Document {
         self.0.revision()
     }
 
-    /// What was ignored when the document was read, each with its position: a tag such as ``!secret``, or a second
-    /// document.
+    /// What was ignored when the document was read, each with its position, such as the tag in ``!tuple [1, 2]``.
     #[getter]
     fn warnings<'py>(&self, py: Python<'py>) -> PyResult<Bound<'py, PyTuple>> {
         PyTuple::new(py, self.0.warnings())
@@ -87,12 +86,9 @@ impl Document {
         self.0 == other.0
     }
 
-    fn __repr__(&self, py: Python<'_>) -> PyResult<String> {
-        let nested = self.nested(py)?.repr()?;
-        Ok(match self.revision() {
-            0 => format!("Document({nested})"),
-            revision => format!("Document({nested}, revision={revision})"),
-        })
+    /// Shows no values, which may be secrets.
+    fn __repr__(&self) -> String {
+        format!("<Document revision={} values={}>", self.revision(), self.0.value_count())
     }
 
     fn __reduce__(slf: &Bound<'_, Self>) -> PyResult<Py<PyAny>> {

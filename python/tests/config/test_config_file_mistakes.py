@@ -1,13 +1,15 @@
 """A slip in a settings file is named in the log before the call that reads it returns."""
 
+import fcntl
 import logging
+import os
 import time
 from dataclasses import dataclass, field
 
 import pytest
 from pydantic import BaseModel
 
-from gocore_etcd import FileSource, MalformedError, config
+from gocore_etcd import DeadlineExceededError, FileSource, InvalidArgumentError, MalformedError, config
 from gocore_etcd._internal.shared import log
 
 
@@ -58,18 +60,18 @@ def warnings_of(tmp_path, caplog, monkeypatch):
     return warnings_of
 
 
-def test_each_repeated_key_is_named(tmp_path, warnings_of):
-    warnings = warnings_of("a: 1\nb: 1\na: 2\nb: 2\n", FileSource(tmp_path, "shop").load)
-    assert [warning.partition(",")[0] for warning in warnings] == ["line 3", "line 4"]
+def test_a_repeated_key_is_refused(tmp_path):
+    (tmp_path / "shop.yaml").write_text("a: 1\nb: 1\na: 2\n")
+    with pytest.raises(MalformedError, match="line 3"):
+        FileSource(tmp_path, "shop").load()
 
 
 @each_kind
-def test_a_slipped_name_and_a_second_spelling_are_named(tmp_path, warnings_of, defaults):
+def test_a_slipped_name_is_named(tmp_path, warnings_of, defaults):
     read = config.Manager("shop", defaults, path=tmp_path).read
     for text, expected in [
         ("db:\nhost: a\n", 'line 2: "host" is no known setting, but "db.host" is'),
         ("db:\n  host: a\n  max_conns: 8\n", 'line 3: "db.max_conns" is no known setting, but "max_conns" is'),
-        ("max_conns: 5\nmax-conns: 6\n", '"max-conns" in line 2 and "max_conns" in line 1 are two spellings'),
     ]:
         [warning] = warnings_of(text, read)
         assert warning.startswith(expected)
@@ -80,9 +82,58 @@ def test_a_slipped_name_and_a_second_spelling_are_named(tmp_path, warnings_of, d
 def test_a_set_of_an_entry_that_is_not_read_is_refused(tmp_path, defaults):
     file, text = tmp_path / "shop.yaml", "db:\n  host: a\nDB:\n  port: 6000\n"
     file.write_text(text)
-    with pytest.raises(MalformedError, match='"DB" in line 3'):
+    with pytest.raises(InvalidArgumentError, match='"DB" in line 3'):
         config.Manager("shop", defaults, path=tmp_path).set("db.port", 7000)
     assert file.read_text() == text
+
+
+@each_kind
+def test_a_value_in_etcd_that_is_not_read_whole_stops_only_a_program_that_has_it(client, defaults, until):
+    def put(path, text):
+        client.kv.put(client.key("config", "shop", path), text)
+
+    put("mailer.filter", "!debug")
+    manager = config.Manager("shop", defaults, source=client.config_source("shop"))
+    manager.read()
+    put("db.host", "!Tq7mz")
+    with pytest.raises(MalformedError, match=r"shop/db\.host: line 1"):
+        manager.read()
+    with pytest.raises(InvalidArgumentError, match=r"shop/db\.host: line 1"):
+        manager.set("max_conns", 2)
+    manager.set("db.host", "!Tq7mz")
+    manager.start_watch()
+    put("limits", "{a: 1, a: 2}")
+    until(lambda: manager.last_error)
+    put("limits", "{a: 2}")
+    until(lambda: manager.last_error is None)
+    manager.stop_watch()
+
+
+def test_a_set_of_an_inherited_value_names_the_anchor(tmp_path):
+    file, text = tmp_path / "shop.yaml", "# Shared.\ncommon: &common\n  pool: 5\nshop:\n  <<: *common  # in step\n"
+    file.write_text(text)
+    with pytest.raises(InvalidArgumentError, match="anchor in line 2"):
+        config.Manager("shop", {}, path=tmp_path).set("common.pool", 3)
+    assert file.read_text() == text
+
+
+def test_a_save_fails_at_its_timeout_while_the_directory_is_locked(tmp_path):
+    (tmp_path / "shop.yaml").write_text("port: 1\n")
+    directory = os.open(tmp_path, os.O_RDONLY)
+    try:
+        fcntl.flock(directory, fcntl.LOCK_EX)
+        with pytest.raises(DeadlineExceededError):
+            FileSource(tmp_path, "shop").save({"port": 2}, timeout=1)
+    finally:
+        os.close(directory)
+    assert (tmp_path / "shop.yaml").read_text() == "port: 1\n"
+
+
+def test_an_integer_beyond_64_bits_is_never_rounded(tmp_path):
+    (tmp_path / "shop.yaml").write_text("max_conns: 25000000000000000000001\n")
+    assert config.Manager("shop", {}, path=tmp_path).read() == {"max_conns": "25000000000000000000001"}
+    with pytest.raises(MalformedError, match=r"max_conns: .*integers have 64 bits"):
+        config.Manager("shop", Shop, path=tmp_path).read()
 
 
 def test_a_slow_log_delays_only_one_call(monkeypatch):

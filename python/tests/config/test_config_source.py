@@ -11,6 +11,7 @@ from gocore_etcd import (
     Document,
     FileSource,
     InvalidArgumentError,
+    MalformedError,
     NotFoundError,
     Range,
 )
@@ -101,10 +102,9 @@ def test_a_program_without_a_client_ends_while_it_watches_a_file(script, tmp_pat
     assert (code, out, err) == (0, "None None\n", "")
 
 
-def test_a_file_that_cannot_be_edited_in_place_is_written_anew_with_a_warning(config_dir, caplog, until):
-    config_dir.write("# The port of the shop\nport: [80\n")
-    FileSource(config_dir.path, "app").save({"port": 81})
-    assert config_dir.file.read_text() == "port: 81\n"
-    (record,) = until(lambda: [each for each in caplog.records if str(config_dir.file) in each.getMessage()])
-    assert record.levelname == "WARNING"
-    assert "rewritten without its comments" in record.getMessage()
+def test_a_save_does_not_replace_an_invalid_file(config_dir):
+    text = "# The port of the shop\nport: [80\n"
+    config_dir.write(text)
+    with pytest.raises(MalformedError, match="correct or remove the file"):
+        FileSource(config_dir.path, "app").save({"port": 81})
+    assert config_dir.file.read_text() == text

@@ -90,7 +90,7 @@ def test_a_document_can_be_copied_compared_and_pickled():
         assert duplicate.revision == 7
     assert document != Document({"a": {"b": [1]}})
     assert document != {"a": {"b": [1]}}
-    assert eval(repr(document)) == document  # noqa: S307
+    assert repr(document) == "<Document revision=7 values=1>"
 
 
 @pytest.mark.parametrize("settings", [Settings(), SETTINGS, types.MappingProxyType(SETTINGS), Document(SETTINGS)])

@@ -95,68 +95,33 @@ async fn a_watched_file_that_loses_its_values_gets_a_warning_unless_it_says_so()
 }
 
 #[tokio::test]
-async fn a_write_keeps_the_text_that_is_not_read_and_changes_the_entry_that_is() {
-    for (before, after) in [
-        ("db: {port: 1}\n---\ndb: {port: 2}\n", "db: {port: 7}\n---\ndb: {port: 2}\n"),
-        ("workers: 1\nworkers: 2\ndb: {port: 1}\n", "workers: 1\nworkers: 2\ndb: {port: 7}\n"),
-        ("db:\n  host: a\ndb:\n  port: 1\n", "db:\n  host: a\ndb:\n  port: 7\n"),
-        ("db: {port: 1, port: 2}\n", "db: {port: 1, port: 7}\n"),
-        ("db: {port: 1, Port: 2}\n", "db: {port: 7, Port: 2}\n"),
-        ("db.port: 1\ndb: {port: 2}\n", "db.port: 7\ndb: {port: 2}\n"),
-    ] {
-        let directory = Directory::with(before);
-        assert_eq!(shop(&directory).set("db.port", 7).await.expect(before).db.port, 7);
-        assert_eq!(directory.read(), after);
-    }
-}
-
-#[tokio::test]
-async fn a_write_that_would_lose_text_that_is_not_read_is_refused_with_its_line() {
+async fn a_file_with_text_that_is_not_read_is_neither_used_nor_changed() {
     for (text, line) in [
+        ("db: {port: 1}\n---\ndb: {port: 2}\n", "line 2"),
         ("---\n# A header.\n---\ndb: {port: 1}\n", "line 3"),
+        ("db:\n  host: a\ndb:\n  port: 1\n", "line 3"),
+        ("workers: 1\ndb: {host: !Tq7mz }\n", "line 2"),
         ("{}\ndb: {port: 1}\n", "line 2"),
         ("common: &common {port: 1}\ndb:\n  port: 2\n  <<: *common\n", "line 3"),
-        ("db: {host: a}\nDB: {port: 1}\n", "line 2"),
-        // The editor cannot change a file with these line endings.
-        ("workers: 1\rworkers: 2\r", "line 2"),
     ] {
         let directory = Directory::with(text);
-        let manager = shop(&directory);
-        let update = |shop: &Shop| Shop { db: Database { port: 7, ..shop.db.clone() }, ..shop.clone() };
-        for written in [manager.set("db.port", 7).await, manager.update(update).await] {
-            let error = written.expect_err(text);
+        let (manager, source) = (shop(&directory), FileSource::new(directory.path(), "app").expect("a source"));
+        let saved = source.save(&Document::default()).await.err();
+        for error in [manager.read().await.err(), manager.set("db.port", 7).await.err(), saved] {
+            let error = error.expect(text);
             assert!(error.kind() == ErrorKind::Malformed && error.to_string().contains(line), "{text:?}: {error}");
-            assert_eq!(directory.read(), text);
         }
-    }
-}
-
-#[tokio::test]
-async fn unset_deletes_no_value_that_is_not_read() {
-    for text in ["db: {port: 1}\ndb: {port: 2}\n", "db: {host: a, host: b}\n", "db: {port: 1, Port: 2}\n"] {
-        let directory = Directory::with(text);
-        let error = shop(&directory).unset("db").await.expect_err(text);
-        assert!(error.kind() == ErrorKind::Malformed && error.to_string().contains("line 1"), "{text:?}: {error}");
         assert_eq!(directory.read(), text);
     }
 }
 
 #[tokio::test]
-async fn an_unset_that_would_put_an_unread_value_into_effect_is_refused() {
-    for text in ["db.port: 1\ndb: {port: 2}\n", "db: {port: 1, Port: 2}\n"] {
-        let directory = Directory::with(text);
-        assert_eq!(shop(&directory).unset("db.port").await.expect_err(text).kind(), ErrorKind::Malformed);
-        assert_eq!(directory.read(), text);
-    }
-}
-
-#[tokio::test]
-async fn a_write_that_would_create_a_pair_with_an_unread_entry_is_refused() {
+async fn a_write_that_would_set_a_field_twice_is_refused() {
     let directory = Directory::with("DB.port: 2\n");
     let manager = shop(&directory);
     let update = |shop: &Shop| Shop { db: Database { host: "a".to_owned(), port: 2 }, ..shop.clone() };
     for written in [manager.set("replicas", json!([{"port": 1, "Port": 2}])).await, manager.update(update).await] {
-        assert_eq!(written.expect_err("refused").kind(), ErrorKind::Malformed);
+        assert_eq!(written.expect_err("refused").kind(), ErrorKind::InvalidArgument);
         assert_eq!(directory.read(), "DB.port: 2\n");
     }
 }
@@ -175,18 +140,18 @@ async fn a_program_without_a_type_can_write_both_spellings_that_it_gets() {
 }
 
 #[tokio::test]
-async fn a_write_without_a_type_does_not_end_up_in_another_spelling() {
-    let directory = Directory::with("db: {host: a}\nDB: {port: 2}\n");
-    let manager = Manager::new("app", json!({"db": {"host": "", "port": 1}})).path(directory.path());
-    let wanted = json!({"db": {"host": "a", "port": 7}, "DB": {"port": 2}});
-    for written in [manager.set("db.port", 7).await, manager.update(|_| wanted.clone()).await] {
-        assert_eq!(written.expect_err("refused").kind(), ErrorKind::Malformed);
+async fn a_program_without_a_type_refuses_the_spellings_that_it_would_lose() {
+    for text in ["db: {host: a}\nDB: {port: 2}\n", "db.port: 1\ndb: {port: 2}\n", "db: {PORT: 1, Port: 2}\n"] {
+        let directory = Directory::with(text);
+        let manager = Manager::new("app", json!({"db": {"host": "", "port": 1}})).path(directory.path());
+        assert_eq!(manager.read().await.expect_err(text).kind(), ErrorKind::Malformed);
+        manager.set("db.host", "b").await.expect_err(text);
+        assert_eq!(directory.read(), text);
     }
-    assert_eq!(manager.set("DB.port", 7).await.expect("set")["DB"]["port"], 7);
 }
 
 #[tokio::test]
-async fn two_spellings_of_a_field_get_one_warning_with_both_lines() {
+async fn two_spellings_of_a_field_are_refused_with_both_lines() {
     for (text, expected) in [
         ("max_conns: 1\nmax-conns: 2\n", r#""max-conns" in line 2 and "max_conns" in line 1"#),
         ("db.port: 1\ndb:\n  port: 2\n", r#""db.port" in line 3 and "db\.port" in line 1"#),
@@ -195,7 +160,9 @@ async fn two_spellings_of_a_field_get_one_warning_with_both_lines() {
         ("limits.a: 1\nlimits:\n  a: 2\n", r#""limits.a" in line 3 and "limits\.a" in line 1"#),
         ("replicas:\n- {}\n- port: 1\n  Port: 2\n", r#""replicas.1.Port" in line 4 and "replicas.1.port" in line 3"#),
     ] {
-        assert_one_warning(text, expected).await;
+        let directory = Directory::with(text);
+        let error = shop(&directory).read().await.expect_err(text);
+        assert!(error.kind() == ErrorKind::Malformed && error.to_string().contains(expected), "{text:?}: {error}");
     }
 }
 
@@ -251,12 +218,18 @@ async fn a_section_has_slipped_only_if_it_shares_a_name_with_the_known_one() {
 }
 
 #[tokio::test]
-async fn a_watch_names_a_new_line_of_an_overlay_that_changes_nothing() {
-    let (log, base, overlay) = (capture_warnings(), Directory::with("{}"), Directory::with("db.port: 1\n"));
+async fn a_watch_refuses_a_new_line_of_an_overlay_that_changes_nothing_until_it_is_removed() {
+    let (base, overlay) = (Directory::with("{}"), Directory::with("db.port: 1\n"));
     let source = FileSource::new(overlay.path(), "app").expect("a source");
     let manager = Manager::new("app", json!({"db": {"port": 0}})).path(base.path()).overlay(source);
     manager.start_watch().await.expect("a watch");
-    overlay.write("db.port: 1\ndb: {port: 2}\n");
-    eventually(WAIT_TIMEOUT, "the warning", async || log.lines(&["WARN", "two spellings"]).pop()).await;
-    assert_eq!(*manager.get(), json!({"db": {"port": 1}}));
+    for port in [1, 3] {
+        overlay.write(&format!("db.port: {port}\ndb: {{port: 2}}\n"));
+        let error = eventually(WAIT_TIMEOUT, "the refusal", async || manager.last_error()).await;
+        assert!(error.to_string().contains("two spellings"), "{error}");
+        assert_eq!(*manager.get(), json!({"db": {"port": 1}}));
+        overlay.write(&format!("db.port: {port}\n"));
+        eventually(WAIT_TIMEOUT, "the repair", async || manager.last_error().is_none().then_some(())).await;
+        assert_eq!(*manager.get(), json!({"db": {"port": port}}));
+    }
 }

@@ -1,6 +1,7 @@
 //! Reads numbers and booleans from strings, and integers from floats.
 
 use crate::config::value::Value;
+use crate::config::yaml::is_long_integer;
 
 /// Accepts the words of Go's `strconv.ParseBool`, which the Go package go-core/etcd uses for environment variables, and
 /// those of YAML.
@@ -15,6 +16,11 @@ pub(super) fn parse_boolean(text: &str) -> Option<bool> {
 /// Parses a decimal integer.
 pub(super) fn parse_integer(text: &str) -> Option<Value> {
     text.parse().map(Value::Int).or_else(|_| text.parse().map(Value::Uint)).ok()
+}
+
+/// Parses a float. An integer that is too long to be one may have the underscores of YAML.
+pub(super) fn parse_float(text: &str) -> Option<f64> {
+    if is_long_integer(text) { text.replace('_', "").parse().ok() } else { text.parse().ok() }
 }
 
 /// Converts a float without a fraction, because some languages write an integer as `5.0`. Above 2^53 a float does

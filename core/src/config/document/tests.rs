@@ -129,3 +129,18 @@ fn equal_numbers_that_move_in_a_list_each_keep_one_original_spelling() {
     moved.keep_source_text_of(&Document::from_yaml("l: [1.1, 1.10, 1.20]").unwrap().raw());
     assert_eq!(Document::from_raw(moved).to_yaml(), Document::from_yaml("l: [1.20, 1.1, 1.10]").unwrap().to_yaml());
 }
+
+#[test]
+fn a_long_integer_fits_a_string_and_a_float_but_no_integer() {
+    let document = Document::from_yaml("a: 25_000_000_000_000_000_000_001").unwrap();
+    assert_eq!(document.to::<HashMap<String, String>>().unwrap()["a"], "25_000_000_000_000_000_000_001");
+    assert_eq!(document.to::<HashMap<String, f64>>().unwrap()["a"].to_bits(), 2.5e22_f64.to_bits());
+    let error = document.to::<HashMap<String, u64>>().unwrap_err().to_string();
+    assert!(error.contains("integers have 64 bits"), "{error}");
+}
+
+#[test]
+fn debug_shows_no_values() {
+    let document = Document::from_yaml("{db: {password: hush, tls: {}}, hosts: [a, b]}").unwrap().with_revision(7);
+    assert_eq!(format!("{document:?}"), "Document { revision: 7, values: 3 }");
+}

@@ -8,7 +8,7 @@ use crate::base::error::{Error, ErrorKind, Result, printable};
 use crate::config::document::Document;
 use crate::config::flatten::unflatten;
 use crate::config::letter_case::lower;
-use crate::config::raw_value::RawValue;
+use crate::config::raw_value::{PartlyRead, RawValue};
 use crate::config::report::{Stamp, digest};
 use crate::config::yaml::{Expansion, UnexpandedYaml, YamlError};
 use crate::protocol::kv_client::{KeyValue, Snapshot};
@@ -24,6 +24,8 @@ pub(super) struct Leaf {
     pub(super) value: Result<RawValue, YamlError>,
     /// Warnings about probable mistakes in the text.
     pub(super) warnings: Vec<YamlError>,
+    /// The first of them that names text which is not read.
+    first_unread: Option<YamlError>,
     /// The map keys that lead to the value, if a YAML comment in the text lists them: `web # ["labels","k8s.io/app"]`.
     pub(super) map_keys: Option<Vec<String>>,
     pub(super) mod_revision: i64,
@@ -50,11 +52,11 @@ impl Leaf {
             (Ok(utf8), Ok(parsed)) => map_keys_comment::read(&path_of(key), utf8, &parsed.value),
             _ => None,
         };
-        let (value, warnings) = match parsed {
-            Ok(parsed) => (Ok(parsed.value), parsed.warnings),
-            Err(error) => (Err(error), Vec::new()),
+        let (value, warnings, first_unread) = match parsed {
+            Ok(parsed) => (Ok(parsed.value), parsed.warnings, parsed.first_unread),
+            Err(error) => (Err(error), Vec::new(), None),
         };
-        Self { text: text.into(), value, warnings, map_keys, mod_revision, expansion, is_expanded }
+        Self { text: text.into(), value, warnings, first_unread, map_keys, mod_revision, expansion, is_expanded }
     }
 }
 
@@ -66,7 +68,15 @@ pub(super) fn expand_within_limits(leaves: &mut Leaves) {
     for ((key, leaf), refusal) in growing.into_iter().zip(expansion_limits::refusals(&expansions)) {
         if let Some(why) = refusal {
             let (text, value) = (Arc::clone(&leaf.text), Err(at_start(why)));
-            *leaf = Leaf { text, value, warnings: Vec::new(), map_keys: None, is_expanded: false, ..*leaf };
+            *leaf = Leaf {
+                text,
+                value,
+                warnings: Vec::new(),
+                first_unread: None,
+                map_keys: None,
+                is_expanded: false,
+                ..*leaf
+            };
         } else if !leaf.is_expanded {
             *leaf = Leaf::read(key, &leaf.text, leaf.mod_revision, true);
         }
@@ -148,7 +158,16 @@ impl StoredState {
         }
         let mut root = unflatten(flat.into_iter().map(|(path, (_, map_keys, value))| (path, map_keys, value)));
         root.is_from_etcd = true;
+        root.partly_read = Some(self.partly_read(prefix)).filter(|values| !values.is_empty()).map(Arc::new);
         Document::from_raw(root).with_revision(self.revision).with_warnings(warnings).with_stamp(self.stamp())
+    }
+
+    fn partly_read(&self, prefix: &str) -> Vec<PartlyRead> {
+        let describe = |(key, leaf): (&Vec<u8>, &Leaf)| {
+            let unread = leaf.first_unread.as_ref()?;
+            Some(PartlyRead { path: path_of(key), why: format!("{prefix}{}: {unread}", printable(key)) })
+        };
+        self.values().filter_map(describe).collect()
     }
 
     pub(super) fn stamp(&self) -> Stamp {

@@ -3,47 +3,70 @@
 use std::fs::File;
 use std::io;
 use std::path::Path;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, Weak};
 use std::time::{Duration, Instant};
 
 // `File::try_lock` needs a newer Rust than we ask for.
 use rustix::fs::{FlockOperation, flock};
 
-/// Whoever holds the lock for longer is stopped, or uses it for something else, as `flock DIRECTORY COMMAND` does.
-const MAX_WAIT: Duration = Duration::from_millis(250);
+use crate::base::time::Deadline;
+
+/// How long a save without a timeout waits for the lock.
+const DEFAULT_TIMEOUT: Duration = Duration::from_secs(10);
+/// A save gives up this long before its caller does, so that the error names the lock.
+const TIME_TO_ANSWER: Duration = Duration::from_millis(50);
 const RETRY_INTERVAL: Duration = Duration::from_millis(1);
 
-/// Takes the locks of one source.
-#[derive(Debug, Default)]
-pub(super) struct DirectoryLocker {
-    has_failed: AtomicBool,
+/// How long one save waits for the lock.
+pub(super) struct LockWait {
+    start: Instant,
+    timeout: Duration,
+    caller: Weak<()>,
 }
 
-impl DirectoryLocker {
-    /// None if the directory cannot be locked, or not in time. After that, it does not wait again until it has had the
-    /// lock.
-    pub(super) fn lock(&self, directory: &Path) -> Option<DirectoryLock> {
-        let lock = DirectoryLock::acquire(directory, self.max_wait());
-        self.has_failed.store(lock.is_err(), Ordering::Relaxed);
-        lock.inspect_err(|error| tracing::debug!(%error, "saving without a lock on the directory")).ok()
+impl LockWait {
+    /// Until the timeout of the current call, and only while `caller` exists: the thread of a save outlives a call that
+    /// was cancelled.
+    pub(super) fn of(caller: &Arc<()>) -> Self {
+        let left = Deadline::from_task_scope().remaining();
+        let timeout = left.map_or(DEFAULT_TIMEOUT, |left| left.saturating_sub(TIME_TO_ANSWER).max(left / 2));
+        Self { start: Instant::now(), timeout, caller: Arc::downgrade(caller) }
     }
 
-    fn max_wait(&self) -> Duration {
-        if self.has_failed.load(Ordering::Relaxed) { Duration::ZERO } else { MAX_WAIT }
+    fn has_ended(&self) -> bool {
+        self.start.elapsed() >= self.timeout || self.caller.strong_count() == 0
     }
 }
+
+/// Somebody else has held the lock during the whole wait.
+#[derive(Debug)]
+pub(super) struct StillLocked;
 
 /// An advisory lock on a directory.
 pub(super) struct DirectoryLock(File);
 
 impl DirectoryLock {
-    fn acquire(directory: &Path, max_wait: Duration) -> io::Result<Self> {
-        let (directory, start) = (File::open(directory)?, Instant::now());
+    /// None if the directory cannot be locked at all, as on some network file systems.
+    pub(super) fn acquire(directory: &Path, wait: &LockWait) -> Result<Option<Self>, StillLocked> {
+        match File::open(directory).and_then(|directory| Self::wait_for(directory, wait)) {
+            Ok(lock) => Ok(Some(lock)),
+            Err(error) if error.kind() == io::ErrorKind::WouldBlock => Err(StillLocked),
+            Err(error) => {
+                tracing::debug!(%error, "saving without a lock on the directory");
+                Ok(None)
+            }
+        }
+    }
+
+    fn wait_for(directory: File, wait: &LockWait) -> io::Result<Self> {
         while let Err(error) = flock(&directory, FlockOperation::NonBlockingLockExclusive) {
-            if error.kind() != io::ErrorKind::WouldBlock || start.elapsed() >= max_wait {
+            if error.kind() != io::ErrorKind::WouldBlock {
                 return Err(error.into());
             }
             std::thread::sleep(RETRY_INTERVAL);
+            if wait.has_ended() {
+                return Err(error.into());
+            }
         }
         Ok(Self(directory))
     }
@@ -63,15 +86,15 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_source_waits_in_vain_only_once_until_it_has_had_the_lock() {
-        let (directory, locker) = (tempfile::tempdir().unwrap(), DirectoryLocker::default());
-        let other = DirectoryLocker::default().lock(directory.path()).unwrap();
-        assert!(locker.lock(directory.path()).is_none());
-        assert_eq!(locker.max_wait(), Duration::ZERO);
+    fn a_wait_ends_with_its_timeout_or_its_caller_and_a_fork_does_not_keep_the_lock() {
+        let (directory, caller) = (tempfile::tempdir().unwrap(), Arc::default());
+        let acquire = |wait| DirectoryLock::acquire(directory.path(), &wait);
+        let other = acquire(LockWait::of(&caller)).unwrap().unwrap();
+        assert!(acquire(LockWait { timeout: Duration::ZERO, ..LockWait::of(&caller) }).is_err());
+        assert!(acquire(LockWait { timeout: Duration::MAX, caller: Weak::new(), start: Instant::now() }).is_err());
 
         let _as_in_a_forked_child = other.0.try_clone().unwrap();
         drop(other);
-        assert!(locker.lock(directory.path()).is_some());
-        assert_eq!(locker.max_wait(), MAX_WAIT);
+        assert!(acquire(LockWait::of(&caller)).unwrap().is_some());
     }
 }

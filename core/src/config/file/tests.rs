@@ -104,12 +104,12 @@ fn a_file_in_a_code_page_is_not_edited() {
 /// Saves `level: debug` while somebody else does something to the file.
 fn save_during(fixture: &Fixture, concurrent_edit: impl Fn(PathBuf)) -> Result<Document> {
     let tries = Cell::new(0);
-    fixture.source.state.update(update::UnreadText::Keep, |stored| {
+    fixture.source.state.update(yaml::Heirs::Keep, &LockWait::of(&Arc::default()), |stored| {
         tries.set(tries.get() + 1);
         if tries.get() == 1 {
             concurrent_edit(fixture.file());
         }
-        let mut root = stored?.cloned().unwrap_or_default();
+        let mut root = stored.cloned().unwrap_or_default();
         root.entries.extend(document("level: debug").raw().entries.clone());
         Ok(root)
     })
@@ -139,8 +139,8 @@ fn what_somebody_else_saves_during_a_save_stays() {
 
 #[tokio::test]
 async fn ignored_parts_of_a_file_cause_warnings_with_their_lines() {
-    let fixture = with_file("port: 1\npassword: !Pa55word\n---\nport: 2\n");
-    assert_eq!(fixture.source.load().await.unwrap(), document("port: 1\npassword: ''"));
+    let fixture = with_file("port: 1\nsize: !tuple [1]\nkey: !vault 'a'\n");
+    assert_eq!(fixture.source.load().await.unwrap(), document("port: 1\nsize: [1]\nkey: a"));
     let line = |warning: &String| warning.split([' ', ',']).nth(1).unwrap().parse::<usize>().unwrap();
     let lines = || fixture.source.state.warnings.lock().unwrap().iter().map(line).collect::<Vec<_>>();
     assert_eq!(lines(), [2, 3]);
@@ -222,7 +222,7 @@ async fn a_save_keeps_the_comments_of_json() {
     fixture.source.save(&document("{port: 81, v: 1.1, w: x}")).await.unwrap();
     let saved = "// app\n{\n  // where we listen\n  \"port\": 81, /* é */\n  \"v\": 1.10, // last\n  \"w\": \"x\"\n}\n";
     assert_eq!(fs::read_to_string(fixture.file()).unwrap(), saved);
-    // JSON has no infinity, so this is written from scratch.
-    fixture.source.save(&document("port: .inf")).await.unwrap();
-    assert_eq!(fs::read_to_string(fixture.file()).unwrap(), "port: .inf\n");
+    // JSON has no infinity.
+    assert_eq!(fixture.source.save(&document("port: .inf")).await.unwrap_err().kind(), ErrorKind::Malformed);
+    assert_eq!(fs::read_to_string(fixture.file()).unwrap(), saved);
 }

@@ -42,8 +42,14 @@ fn types_are_kept() {
 }
 
 #[test]
-fn a_repeated_key_is_noticed() {
-    for (json, repeated) in [(r#"{"a": "\":", "b": [{"a": "\\"}], "c:": 1}"#, 0), (r#"{"a": [{"b": 1, "b": 2}]}"#, 1)] {
-        assert_eq!(count_keys(json) - count_entries(&serde_json::from_str(json).unwrap()), repeated, "{json}");
-    }
+fn a_repeated_key_is_refused_with_its_line() {
+    assert!(parse(r#"{"a": "\":", "b": [{"a": "\\"}], "c:": 1}"#).is_ok());
+    assert_eq!(parse("{\"a\": [{\"b\": 1, // one\n\"b\": 2}]}").unwrap_err().line(), 2);
+}
+
+#[test]
+fn only_integers_that_would_be_rounded_become_strings() {
+    let json = r#"["\" 18446744073709551617 \\", -18446744073709551617,18446744073709551617.0, 18446744073709551615]"#;
+    let quoted = json.replace("-18446744073709551617", "\"-18446744073709551617\"");
+    assert_eq!(parse(json).unwrap(), serde_json::from_str::<Value>(&quoted).unwrap());
 }

@@ -79,8 +79,7 @@ impl Assignment {
         }
         let parts = Parts::of(&after, &path, self.value.as_ref(), &settings.lowest_layer().raw(), names);
         let own_value = parts.replace(&mut after, self.value.clone()).map_err(invalid)?;
-        let requested = path;
-        let path = spelled_as_in(&after, &requested, names);
+        let path = spelled_as_in(&after, &path, names);
         match own_value {
             Some(value) => {
                 // The base may lack the list, which the program has from another layer.
@@ -92,7 +91,7 @@ impl Assignment {
             None => return Err(Error::new(ErrorKind::NotFound, op).with_detail(format!("there is no setting {path}"))),
         }
         check_depth(op, &after.to_plain_map())?;
-        Ok(Replacement { op, path, requested, before, revision, after, message: self.message.clone() })
+        Ok(Replacement { op, path, before, revision, after, message: self.message.clone() })
     }
 
     /// If `upper`, the layers above the base, hide the new value: `merged` as it would be if they did not.

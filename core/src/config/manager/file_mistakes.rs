@@ -1,20 +1,19 @@
-//! Names the values of a file that the program does not get, although their author probably expects that.
+//! Finds the values that the program does not get, although their author probably expects that.
 //!
-//! A source warns of what YAML ignores. The mistakes here show only beside the program's fields.
+//! A file source refuses what YAML would drop. The mistakes here show only beside the program's fields.
 
 use std::sync::Arc;
 
+use super::merge::with_key_spelling_of;
+use super::setup::Settings;
 use super::shared_state::{ActiveConfig, SharedState};
 use super::similar_names::without_secrets;
 use super::spellings::{self, Pair};
-use super::unread_changes;
 use super::unused_names::{Slip, UnusedNames};
-use crate::base::error::{Error, ErrorKind, Result};
 use crate::base::escape::escape;
 use crate::config::letter_case::Matching;
-use crate::config::patch::Patch;
-use crate::config::path::{KeyIndex, Path};
-use crate::config::raw_value::RawMap;
+use crate::config::path::{KeyIndex, Node, Path, value_at};
+use crate::config::raw_value::{PartlyRead, RawMap};
 use crate::config::source::Source;
 use crate::config::value::Map;
 
@@ -38,24 +37,49 @@ impl<V: Clone> SharedState<V> {
         }
     }
 
-    /// Refuses a patch that would lose a value or have no effect, because the program does not read an entry of the
-    /// file. `after` is the result of the patch, and `fields` what the program makes of it.
-    pub(super) fn check_changes_are_read(&self, patch: &Patch, after: &RawMap, fields: &Map) -> Result<()> {
+    /// Why the program would not get all that `documents` say, if so. `fields` is what it makes of them. The layers
+    /// must not be locked.
+    pub(super) fn unread_text(&self, documents: &[(usize, Arc<RawMap>)], fields: &Map) -> Option<String> {
         let settings = self.settings();
-        let source = &*settings.sources[0];
-        if !source.is_file() {
-            return Ok(());
-        }
         let fields = settings.known_fields(fields);
-        let Some(pair) = unread_changes::first_pair(patch, after, fields, settings) else {
-            return Ok(());
+        let in_file = |(index, document): &(usize, Arc<RawMap>)| {
+            let source = &*settings.sources[*index];
+            if !source.is_file() || self.layers().sources()[*index].has_checked(document) {
+                return None;
+            }
+            let pairs = spellings::pairs(document, fields, &settings.names);
+            let pair = pairs.into_iter().find(|pair| loses_an_entry(pair, document, settings))?;
+            Some(format!("{}: {}", source.name(), pair_warnings(source, &[pair]).concat()))
         };
-        let why = format!(
-            "this would change text that is not read, or have no effect: {}",
-            pair_warnings(source, &[pair]).concat()
-        );
-        Err(Error::new(ErrorKind::Malformed, patch.op()).with_key(source.name()).with_detail(why))
+        partly_read_value(documents, fields).or_else(|| documents.iter().find_map(in_file))
     }
+}
+
+/// Describes the first value in etcd of which a part is not read, and for which `fields` has a place. The value of
+/// another program must not stop this one.
+pub(super) fn partly_read_value(documents: &[(usize, Arc<RawMap>)], fields: &Map) -> Option<String> {
+    let has_place = |value: &&PartlyRead| {
+        let (_, found, rest) = Path::of(value.path.split('.')).follow(fields, Matching::Loose);
+        found.is_some_and(|found| rest.0.is_empty() || found.as_map().is_none_or(Map::is_empty))
+    };
+    let mut values = documents.iter().filter_map(|(_, document)| document.partly_read.as_deref()).flatten();
+    values.find(has_place).map(|value| value.why.clone())
+}
+
+/// A program without a type gets both `HTTP_PROXY` and `http_proxy`. But of two sections, only one sets its fields.
+fn loses_an_entry(pair: &Pair, file: &RawMap, settings: &Settings) -> bool {
+    let is_section =
+        |keys: &[String]| value_at(&file.entries, keys).and_then(Node::entries).is_some_and(|it| !it.is_empty());
+    if settings.is_typed || pair.iter().any(|keys| is_section(keys)) {
+        return true;
+    }
+    let as_read = |file: &RawMap| with_key_spelling_of(file, &settings.defaults.raw(), &settings.names).to_plain_map();
+    let whole = as_read(file);
+    pair.iter().any(|keys| {
+        let mut without = file.clone();
+        without.replace_entry(keys, None);
+        as_read(&without) == whole
+    })
 }
 
 fn pair_warnings(source: &dyn Source, pairs: &[Pair]) -> Vec<String> {

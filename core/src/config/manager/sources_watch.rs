@@ -36,8 +36,8 @@ pub struct Watch<V> {
     /// A liveness marker: each `SourceState` has a weak reference to it, to know whether it is still watched.
     alive: Arc<()>,
     /// The merged document that `next` last offered as a candidate, and the generation of the configuration that was
-    /// active then. The same document is not offered twice.
-    offered: Option<(Generation, RawMap)>,
+    /// active then, and whether it had text that is not read. The same document is not offered twice.
+    offered: Option<(Generation, RawMap, bool)>,
     _reports: ReportGuard,
 }
 
@@ -162,6 +162,9 @@ impl<V: Clone + Send + Sync + 'static> Watch<V> {
     }
 
     fn next_candidate(&mut self) -> Option<Result<Candidate<V>>> {
+        // Text that is not read changes no value when it comes or goes.
+        let known = self.shared.layers().source_documents();
+        let has_unread_text = self.shared.unread_text(&known, self.shared.active().fields()).is_some();
         let mut layers = self.shared.layers();
         if !self.shared.has_required_sources(&layers) {
             return None;
@@ -169,13 +172,13 @@ impl<V: Clone + Send + Sync + 'static> Watch<V> {
         let merged = self.shared.merged(&layers, &layers.base());
         let documents = layers.source_documents();
         let active = self.shared.active();
-        if merged == *active.merged {
+        if merged == *active.merged && !has_unread_text {
             // The same values may come from other layers.
             let stack = self.shared.stack(&layers, &layers.base());
             layers.set_active_stack(stack);
             layers.mark_applied();
             drop(layers);
-            // A new line may have changed nothing because it loses against another one.
+            // A new line may have changed nothing because of a mistake.
             self.shared.warn_of_file_mistakes(&documents, &active);
             // The document that was refused is no longer stored.
             if self.offered.take().is_some() {
@@ -184,7 +187,7 @@ impl<V: Clone + Send + Sync + 'static> Watch<V> {
             return None;
         }
         drop(layers);
-        let offer = Some((active.generation, merged));
+        let offer = Some((active.generation, merged, has_unread_text));
         if self.offered == offer {
             return None;
         }

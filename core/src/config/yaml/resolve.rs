@@ -27,6 +27,9 @@ pub(super) fn tagged(tag: &str, text: &str) -> Result<Value, &'static str> {
         ("int", value @ (Value::Int(_) | Value::Uint(_))) => Ok(value),
         ("float", Value::Int(value)) => Ok(Value::Float(value as f64)),
         ("float", value @ Value::Float(_)) => Ok(value),
+        ("float", Value::Text(_)) if is_long_integer(text) => {
+            float(&text.replace('_', "")).ok_or("this !!float is out of range")
+        }
         ("bool", value @ Value::Bool(_)) => Ok(value),
         ("null", Value::Null) => Ok(Value::Null),
         ("int", _) => Err("this is not a valid !!int"),
@@ -51,10 +54,21 @@ fn number(text: &str) -> Option<Value> {
         b'.' => float(&without_underscores(text)?),
         b'0'..=b'9' | b'+' | b'-' => {
             let digits = if text.contains('_') { Cow::Owned(text.replace('_', "")) } else { Cow::Borrowed(text) };
-            integer(&digits).or_else(|| float(&digits))
+            integer(&digits).or_else(|| float(&digits).filter(|_| !is_long_integer(text)))
         }
         _ => None,
     }
+}
+
+/// Whether the text is a decimal integer that is not read as one, and that a float would round. yaml.v2 rounds it; here
+/// it is a string.
+pub(crate) fn is_long_integer(text: &str) -> bool {
+    const MAX_EXACT_IN_FLOAT: u64 = 1 << 53;
+    let unsigned = text.strip_prefix(['+', '-']).unwrap_or(text);
+    unsigned.starts_with(|c: char| c.is_ascii_digit())
+        && unsigned.bytes().all(|byte| byte.is_ascii_digit() || byte == b'_')
+        && integer(&text.replace('_', "")).is_none()
+        && !unsigned.replace('_', "").parse::<u64>().is_ok_and(|value| value <= MAX_EXACT_IN_FLOAT)
 }
 
 /// Reads an integer as Go's `strconv.ParseInt` and `ParseUint` do with base 0: the prefix determines the base.

@@ -58,6 +58,10 @@ fn every_text_is_read_as_yaml_v2_reads_it() {
     let mut rows: Vec<BTreeMap<String, String>> = serde_json::from_str(VECTORS).unwrap();
     assert_eq!(rows.len(), 986);
     rows.retain(|row| row["out"] != "ERROR" || YAML_1_2_ONLY.iter().all(|(newer, _)| row["in"] != *newer));
+    // yaml.v2 rounds these.
+    for row in rows.iter_mut().filter(|row| is_long_integer(&row["in"])) {
+        row.insert("out".to_owned(), format!("str:{:?}", row["in"]));
+    }
     let wrong = rows.iter().filter(|row| read(&row["in"]) != row["out"]);
     let wrong: Vec<_> =
         wrong.map(|row| format!("{:?}\n  is {}\n not {}", row["in"], row["out"], read(&row["in"]))).collect();
@@ -110,7 +114,7 @@ fn a_tag_may_say_that_a_map_is_merged() {
 #[test]
 fn ignored_tags_and_documents_cause_a_warning_with_the_position_and_no_value() {
     let warnings = |text: &str| {
-        let warnings = read::Tree::read(text, 1000).unwrap().warnings;
+        let warnings = decode::read(text).unwrap().warnings;
         assert!(warnings.iter().all(|warning| !warning.what.contains("hush")));
         warnings.iter().map(|warning| (warning.line, warning.column)).collect::<Vec<_>>()
     };
@@ -128,7 +132,7 @@ fn ignored_tags_and_documents_cause_a_warning_with_the_position_and_no_value() {
     assert_eq!(warnings("a: 1\n...\n# next\n--- # hush\n- [\n"), [(4, 1)]);
     assert!(warnings("a: |\n  ---\n  x\n...\n").is_empty());
     assert!(warnings("---\na: 1\n---\n").is_empty());
-    assert_eq!(warnings(&"- !hush x\n".repeat(900)).len(), 10);
+    assert_eq!(warnings(&"- !hush x\n".repeat(900)).len(), 20);
 }
 
 #[test]
@@ -216,38 +220,46 @@ fn a_file_is_written_for_people() {
 }
 
 #[test]
-fn the_warning_about_further_documents_says_how_much_is_ignored() {
-    let warning = |text: &str| read::Tree::read(text, 1000).unwrap().warnings[0].to_string();
-    let start = "a second document starts here, but only the first is read: ignoring";
-    assert_eq!(
-        warning("a: 1\n---\nb: 2\nc: 3\n---\nd: 4\n"),
-        format!("line 2, column 1: {start} 2 documents in 5 lines")
-    );
-    assert_eq!(warning("a: 1\n---\n--- {b: 2}"), format!("line 3, column 1: {start} 1 document in 1 line"));
-}
-
-#[test]
 fn text_after_the_document_is_refused_in_a_file_and_ignored_in_etcd() {
     for (text, line) in [(" a: 1\nb: 2", 2), ("{a: 1},\nb: 2}", 1), ("{a: 1}\nb: 2\n---\n", 2), ("a: 1\n...\nb: 2", 3)]
     {
         assert_eq!(read(text), read("a: 1"));
         assert_eq!(read_whole(text).err().map(|error| error.line), Some(line), "{text:?}");
     }
-    for text in ["  a: 1\n  b: 2", "a: 1\n...\n# end\n", "a: 1\n...\n---\nb: 2", "a: 1\n---\nb: ["] {
+    for text in ["  a: 1\n  b: 2", "a: 1\n...\n# end\n", "---\na: 1\n---\n# end\n---\n"] {
         assert!(read_whole(text).is_ok(), "{text:?}");
     }
 }
 
 #[test]
-fn each_value_that_a_later_key_replaces_gets_a_warning_with_both_lines() {
-    let text = "a: &a {x: 1}\nb: 1\nc: 1\nb: 2\nc: 2\nd: &d\n  x: 2\n  y: 2\n  <<: *a\ne: *d\n";
-    let warnings = read_whole(text).unwrap().warnings;
-    assert_eq!(warnings.len(), 3, "{warnings:?}");
-    for (warning, (line, replaced)) in warnings.iter().zip([(4, "line 2"), (5, "line 3"), (9, "line 7")]) {
-        assert!(warning.line == line && warning.what.contains(replaced), "{warning}");
+fn text_that_is_not_read_is_refused_in_a_file_and_a_warning_in_etcd() {
+    for (text, line, words) in [
+        ("a: hush\nb: 1\na: hush\n", 3, "value in line 1"),
+        ("a: &a {x: 1}\nd:\n  x: hush\n  <<: *a\n", 4, "value in line 3"),
+        ("a: 1\n---\n--- {b: hush}", 3, "second document"),
+        ("a: 1\n---\nb: [", 2, "second document"),
+        ("a: 1\npassword: !hush\n", 2, "tag"),
+        ("a: [!hush hush]\na: 1\n", 1, "tag"),
+    ] {
+        let error = read_whole(text).err().expect(text);
+        assert!(error.line == line && error.what.contains(words) && !error.what.contains("hush"), "{text:?}: {error}");
+        assert_eq!(decode::read(text).unwrap().warnings[0], error);
     }
-    assert_eq!(decode::read(text).unwrap().warnings, warnings[..2], "a value in etcd gets none for `<<`");
-    assert_eq!(read_whole(&"a: 1\n".repeat(1000)).unwrap().warnings.len(), 100);
+    for text in ["a: !tuple [1]", "a: !vault |\n  x\n", "a: !env 'x'"] {
+        assert_eq!(read_whole(text).unwrap().warnings.len(), 1, "{text:?}");
+    }
+}
+
+#[test]
+fn an_integer_that_would_be_rounded_is_its_text() {
+    for text in
+        ["25000000000000000000001", "-9223372036854775809", "25_000_000_000_000_000_000_001", "089999999999999999"]
+    {
+        assert_eq!(parse(text), Ok(text.into()));
+        assert_eq!(write_inline(&decode::read(text).unwrap().value), text);
+        assert_eq!(write_inline(&decode::read(&format!("!!str {text}")).unwrap().value), format!("{text:?}"));
+    }
+    assert_eq!(read("[089, !!float 25000000000000000000001]"), read("[89.0, 2.5e+22]"));
 }
 
 #[test]

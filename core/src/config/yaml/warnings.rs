@@ -1,6 +1,6 @@
 //! Finds what is ignored in a YAML text although its author may not expect that.
 
-use granit_parser::{Event, ScalarStyle, ScanError, Span, Tag};
+use granit_parser::{Span, Tag};
 
 use super::YamlError;
 
@@ -34,7 +34,8 @@ pub(super) fn unknown_tag(tag: &Tag, span: Span) -> Option<YamlError> {
     (!is_known && !is_bare_exclamation_mark).then(|| YamlError {
         line: position.line(),
         column: position.col() + 1,
-        what: "the word with '!' is a tag, which is ignored: if it belongs to the value, put the value in quotes"
+        what: "the word with '!' is a tag, which is not read: remove it, or if it belongs to the value, put the value \
+               in quotes"
             .into(),
     })
 }
@@ -46,36 +47,4 @@ pub(super) fn comment_in_string(text: &str, span: Span) -> Option<YamlError> {
     let what = "'//' or '/*' is read as a part of this string, because the text is not a JSON object: if it starts a \
                 comment, write '#' instead, or else put the string in quotes";
     has_comment.then(|| YamlError { line: span.start.line(), column: span.start.col() + 1, what: what.to_owned() })
-}
-
-/// The warning about the documents after the first one. `events` are those after its end.
-pub(super) fn further_documents<'a>(
-    events: impl Iterator<Item = Result<(Event<'a>, Span), ScanError>>,
-    text: &str,
-) -> Option<YamlError> {
-    let (mut first, mut start, mut documents) = (None, None, 0);
-    for event in events {
-        let position = match &event {
-            Ok((Event::DocumentStart(..), span)) => {
-                start = Some(span.start);
-                continue;
-            }
-            // An empty document: some programs end the last one with `---`.
-            Ok((Event::Scalar(_, ScalarStyle::Plain, ..), span)) if span.is_empty() => start.take().and(None),
-            Ok(_) => start.take(),
-            Err(error) => start.take().or(first.is_none().then(|| *error.marker())),
-        };
-        (first, documents) = (first.or(position), documents + usize::from(position.is_some()));
-        if event.is_err() {
-            break;
-        }
-    }
-    let first = first?;
-    let count = |count: usize, noun: &str| format!("{count} {noun}{}", if count == 1 { "" } else { "s" });
-    let lines = count(text.lines().count().saturating_sub(first.line()) + 1, "line");
-    let what = format!(
-        "a second document starts here, but only the first is read: ignoring {} in {lines}",
-        count(documents, "document")
-    );
-    Some(YamlError { line: first.line(), column: first.col() + 1, what })
 }

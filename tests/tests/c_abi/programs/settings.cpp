@@ -79,6 +79,21 @@ static void values_are_read_by_path_and_type()
     CHECK(thrown_by([&] { settings.get<int>("org.app.hosts.2"); }) == GOCORE_ETCD_STATUS_NOT_FOUND);
 }
 
+static void maps_and_lists_are_walked_without_a_json_parser()
+{
+    using Limits = std::map<std::string, int>;
+    const auto settings = etcd::ConfigSnapshot::parse(R"({"limits": {"b": 1, "a.eu": 2, "c[0]": 3, "": 4, "B": 5},
+        "servers": [{"host": "a"}, {"host": null}], "none": {}})");
+    CHECK(settings.keys("") == Strings({"limits", "none", "servers"}) && settings.keys("none").empty());
+    CHECK(settings.get<Limits>("limits") == Limits({{"b", 1}, {"a.eu", 2}, {"c[0]", 3}, {"", 4}, {"B", 5}}));
+    CHECK(settings.size("servers") == 2 && settings.keys("servers.1") == Strings({"host"}));
+    CHECK(thrown_by([&] { settings.keys("servers"); }) == GOCORE_ETCD_STATUS_MALFORMED);
+    CHECK(thrown_by([&] { settings.size("limits"); }) == GOCORE_ETCD_STATUS_MALFORMED);
+    CHECK(thrown_by([&] { settings.keys("other"); }) == GOCORE_ETCD_STATUS_NOT_FOUND);
+    CHECK(thrown_by([&] { settings.get<std::optional<Limits>>("servers.1"); }) == GOCORE_ETCD_STATUS_MALFORMED);
+    CHECK(thrown_by([&] { etcd::ConfigSnapshot::parse(R"({"a": 1, "a": 2})"); }) == GOCORE_ETCD_STATUS_INVALID_ARGUMENT);
+}
+
 static void strings_without_a_default_are_read_as_they_were_written()
 {
     etcd::ConfigManagerSettings settings;
@@ -224,6 +239,7 @@ static void an_exception_in_a_change_handler_is_an_error()
 int main(int, char **argv)
 {
     values_are_read_by_path_and_type();
+    maps_and_lists_are_walked_without_a_json_parser();
     durations_are_read_as_any_type();
     strings_without_a_default_are_read_as_they_were_written();
     flags_override_and_are_not_stored();

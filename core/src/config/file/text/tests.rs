@@ -69,7 +69,7 @@ fn a_long_file_that_was_read_up_to_half_a_character_is_refused_for_its_length() 
 fn edit(bytes: &[u8], changes: &[Change]) -> Option<Vec<u8>> {
     let RawValue::Map(mut wanted) = decode(bytes).unwrap().parse().unwrap().value else { panic!("a map") };
     wanted.apply(changes);
-    super::edit(bytes, &wanted)
+    super::edit(bytes, &wanted, Heirs::MayRewrite).ok()
 }
 
 #[test]

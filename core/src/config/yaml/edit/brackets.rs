@@ -77,7 +77,7 @@ impl Editor<'_> {
     }
 
     /// Writes an entry or item. A string gets the quotes of the value `style_example`.
-    fn entry_in_brackets(&self, name: Option<&str>, value: &RawValue, style_example: &str) -> String {
+    pub(super) fn entry_in_brackets(&self, name: Option<&str>, value: &RawValue, style_example: &str) -> String {
         let mut entry = String::new();
         match name {
             Some(name) if self.is_json => entry = format!("{}: ", json_string(name)),
@@ -88,7 +88,7 @@ impl Editor<'_> {
             }
             None => {}
         }
-        match value.as_str() {
+        match value.as_written_str() {
             Some(text) if !self.is_json => entry.push_str(&self.layout.format_string(text, style_example, true)),
             _ => entry.push_str(&self.format_inline(value)),
         }
@@ -129,7 +129,7 @@ fn json(value: &RawValue) -> String {
             let entry = |(name, value): (&String, &RawValue)| format!("{}: {}", json_string(name), json(value));
             format!("{{{}}}", list(map.entries.iter().map(entry).collect()))
         }
-        scalar => scalar.as_str().map_or_else(|| write_inline(scalar), json_string),
+        scalar => scalar.as_written_str().map_or_else(|| write_inline(scalar), json_string),
     }
 }
 

@@ -1,6 +1,6 @@
 //! Collects the changes of a YAML text.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
 use super::align::{self, Step};
@@ -22,10 +22,21 @@ pub(super) struct Editor<'a> {
     /// Whether the document is JSON, which has quotes everywhere.
     pub(super) is_json: bool,
     newline: &'static str,
-    /// Whether to replace merge keys (`<<`) by the entries that they merge, because earlier editing passes did not
-    /// produce the new document.
-    expands_merge_keys: bool,
+    merge_keys: MergeKeys,
+    /// The start and the end of the value of each `<<` in a map whose inherited entries are to change.
+    pub(super) overridden_merges: BTreeMap<usize, usize>,
     changes: Vec<(Range<usize>, String)>,
+}
+
+/// When a merge key (`<<`) is replaced by the entries that it merges.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum MergeKeys {
+    /// Never.
+    Keep,
+    /// If one of these entries is to be removed.
+    ExpandToRemove,
+    /// In each map that changes, because earlier passes did not produce the new document.
+    Expand,
 }
 
 /// What happens to an entry or item.
@@ -38,10 +49,12 @@ pub(super) enum EntryEdit<'a> {
 }
 
 impl<'a> Editor<'a> {
-    pub(super) fn new(tree: &'a Tree<'a>, layout: Layout, newline: &'static str, expands_merge_keys: bool) -> Self {
+    pub(super) fn new(tree: &'a Tree<'a>, layout: Layout, newline: &'static str, merge_keys: MergeKeys) -> Self {
         let first = tree.nodes().get(..2).and_then(|nodes| tree.text.get(nodes[1].start..));
-        let is_json = tree.node(0).is_some_and(|root| root.is_flow) && first.is_some_and(|key| key.starts_with('"'));
-        Self { tree, text: &tree.text, layout, is_json, newline, expands_merge_keys, changes: Vec::new() }
+        let is_json = tree.commented_json.is_some()
+            || (tree.node(0).is_some_and(|root| root.is_flow) && first.is_some_and(|key| key.starts_with('"')));
+        let overridden_merges = BTreeMap::new();
+        Self { tree, text: &tree.text, layout, is_json, newline, merge_keys, overridden_merges, changes: Vec::new() }
     }
 
     /// Replaces a range of the text.
@@ -72,17 +85,22 @@ impl<'a> Editor<'a> {
         Some(edited)
     }
 
+    /// Tells whether the changes so far replace the text at a position.
+    pub(super) fn is_replaced(&self) -> impl Fn(usize) -> bool + use<> {
+        let mut replaced: Vec<Range<usize>> = self.changes.iter().map(|(range, _)| range.clone()).collect();
+        replaced.sort_by_key(|range| (range.start, range.end));
+        move |at| {
+            let next = replaced.partition_point(|range| range.start <= at);
+            next.checked_sub(1).is_some_and(|range| replaced[range].contains(&at))
+        }
+    }
+
     /// Replaces the aliases of removed anchors by their values.
     fn write_out_aliases(&mut self) -> Option<()> {
         if self.tree.anchors.is_empty() {
             return Some(());
         }
-        let mut removed: Vec<Range<usize>> = self.changes.iter().map(|(range, _)| range.clone()).collect();
-        removed.sort_by_key(|range| range.start);
-        let is_removed = |at: usize| {
-            let next = removed.partition_point(|range| range.start <= at);
-            next.checked_sub(1).is_some_and(|range| removed[range].contains(&at))
-        };
+        let is_removed = self.is_replaced();
         let mut length = 0;
         let mut written = Vec::new();
         for alias in self.tree.nodes() {
@@ -112,6 +130,19 @@ impl<'a> Editor<'a> {
         self.replace_range(range, lines);
     }
 
+    /// Writes the first entries of a document that is `{}`. The brackets stay unless they are alone in their line.
+    pub(super) fn fill_empty_root(&mut self, root: &Node, new: &Entries) {
+        let has_comment = self.is_json || self.text[root.start..root.end].contains('#');
+        if !has_comment && root.column == 1 {
+            return self.insert_document(Some(root), new);
+        }
+        let closing = root.end.saturating_sub(1);
+        let entries: Vec<_> = new.iter().map(|(name, value)| self.entry_in_brackets(Some(name), value, "")).collect();
+        let text =
+            if self.begins_line(closing) { format!("  {}\n", entries.join(",\n  ")) } else { entries.join(", ") };
+        self.replace_range(closing..closing, text);
+    }
+
     pub(super) fn edit_root(&mut self, root: &Node, old: &Entries, new: &Entries) -> Option<()> {
         if new.is_empty() && !root.is_flow {
             let slots = slots(self.tree, root, root.start)?;
@@ -130,11 +161,14 @@ impl<'a> Editor<'a> {
         let slots = slots(self.tree, map, start)?;
         let mut added = new.clone();
         let has_merge_key = slots.iter().any(|slot| slot.map_key.is_none());
-        // Of a repeated key, only the last entry is read.
-        let read_at: BTreeMap<&String, usize> =
-            slots.iter().filter_map(|slot| Some((slot.map_key.as_ref()?, slot.start))).collect();
-        let is_gone = |name| !new.contains_key(name) && !read_at.contains_key(name);
-        let expands = has_merge_key && (self.expands_merge_keys || old.keys().any(is_gone));
+        let written: BTreeSet<&String> = slots.iter().filter_map(|slot| slot.map_key.as_ref()).collect();
+        let loses_inherited = old.keys().any(|name| !new.contains_key(name) && !written.contains(name));
+        let expands = has_merge_key
+            && match self.merge_keys {
+                MergeKeys::Keep => false,
+                MergeKeys::ExpandToRemove => loses_inherited,
+                MergeKeys::Expand => true,
+            };
         let mut edits = Vec::with_capacity(slots.len());
         for slot in &slots {
             edits.push(match &slot.map_key {
@@ -143,7 +177,6 @@ impl<'a> Editor<'a> {
                 Some(name) => {
                     added.remove(name);
                     match (old.get(name), new.get(name)) {
-                        (_, Some(_)) if read_at[name] != slot.start => EntryEdit::Change(slot, NULL, NULL),
                         (Some(old), Some(new)) => EntryEdit::Change(slot, old, new),
                         _ => EntryEdit::Remove(slot),
                     }
@@ -152,6 +185,17 @@ impl<'a> Editor<'a> {
         }
         // An entry that comes from a merge key is only written if it has changed.
         added.retain(|name, value| expands || !old.get(name).is_some_and(|old| value.has_same_value_and_text(old)));
+        let merges = slots.iter().filter(|slot| slot.map_key.is_none());
+        if let Some(last) = merges.clone().next_back() {
+            // A `<<` replaces the entries above it.
+            let mut above =
+                slots.iter().filter(|slot| slot.start < last.start).filter_map(|slot| slot.map_key.as_ref());
+            let differs =
+                |name| new.get(name).zip(old.get(name)).is_none_or(|(new, old)| !new.has_same_value_and_text(old));
+            if loses_inherited || !added.is_empty() || above.any(differs) {
+                self.overridden_merges.extend(merges.map(|slot| (slot.start, slot.end)));
+            }
+        }
         edits.extend(added.iter().map(|(name, value)| EntryEdit::Insert(Some(name), value)));
         self.edit_collection(map, &slots, &edits)
     }

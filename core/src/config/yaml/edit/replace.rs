@@ -45,12 +45,12 @@ impl Editor<'_> {
         let properties = &self.text[slot.value_start..slot.content_start];
         let has_tag = properties.split_whitespace().any(|word| word.starts_with('!'));
         let is_simple = |value: &RawValue| value.items().is_none() && value.entries().is_none();
-        let are_texts = old.as_str().is_some() && new.as_str().is_some() && !properties.contains("!!binary");
+        let are_texts = old.as_str().is_some() && new.as_written_str().is_some() && !properties.contains("!!binary");
         is_simple(old) && is_simple(new) && (!has_tag || are_texts)
     }
 
     fn format_in_brackets(&self, slot: &Slot<'_>, new: &RawValue) -> String {
-        match new.as_str() {
+        match new.as_written_str() {
             Some(text) if !self.is_json => {
                 self.layout.format_string(text, &self.text[slot.content_start..slot.end], true)
             }
@@ -61,7 +61,7 @@ impl Editor<'_> {
     /// What follows the key or the `-`, up to the end of the last line. Strings keep their notation.
     fn text_after_indicator(&self, slot: &Slot<'_>, new: &RawValue, column: usize) -> String {
         let written = &self.text[slot.content_start..slot.end];
-        if let Some(text) = new.as_str() {
+        if let Some(text) = new.as_written_str() {
             if let Some(lines) = self.layout.format_block_scalar(text, written) {
                 // If the header specifies an indent, it is the file's indent width.
                 let has_indent_indicator = lines.header.contains(|c: char| c.is_ascii_digit());

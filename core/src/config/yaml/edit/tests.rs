@@ -17,7 +17,7 @@ fn map(text: &str) -> Map {
 }
 
 fn edited(text: &str, new: &Map) -> Option<String> {
-    edit_document(text, &new.into())
+    edit_document(text, &new.into(), Heirs::MayRewrite).ok()
 }
 
 #[track_caller]
@@ -26,8 +26,39 @@ fn assert_edit(text: &str, new: &str, expected: &str) {
 }
 
 #[test]
-fn an_edit_never_leaves_text_after_the_document() {
-    assert_eq!(edited("  {}\n", &map("{a: 1, b: 2}")), None);
+fn an_empty_document_keeps_its_comments_and_its_indentation() {
+    assert_edit("{}\n", "{a: 1}", "a: 1\n");
+    assert_edit("  {}\n", "{a: 1, b: 2}", "  {a: 1, b: 2}\n");
+    assert_edit("{ # none\n}\n", "{a: 1}", "{ # none\n  a: 1\n}\n");
+    assert_edit("{\n  // none\n}\n", "{a: 1, b: x}", "{\n  // none\n  \"a\": 1,\n  \"b\": \"x\"\n}\n");
+}
+
+#[test]
+fn lines_that_end_in_a_carriage_return_keep_it() {
+    assert_edit("# one\ra: 1\r", "{a: 2, b: 3}", "# one\ra: 2\rb: 3\r");
+}
+
+#[test]
+fn heirs_that_must_stay_are_never_rewritten() {
+    let merged = "# one\na: &x\n  k: 1\n  l: 1\nb:\n  <<: *x\n  j: 1\n";
+    let edit = |text, new| edit_document(text, &(&map(new)).into(), Heirs::Keep);
+    for (text, new) in [
+        (merged, "{a: {k: 2, l: 1}, b: {k: 1, l: 1, j: 1}}"),
+        (merged, "{a: {k: 1, l: 1, m: 1}, b: {k: 1, l: 1, j: 1}}"),
+        (merged, "{a: {k: 1}, b: {k: 1, l: 1, j: 1}}"),
+        (merged, "{a: {k: 1, l: 1}, b: {k: 1, j: 1}}"),
+        (merged, "{b: {k: 1, l: 1, j: 1}}"),
+        ("c: 1\na: &x 1\nb: [*x]\n", "{a: 2, b: [1]}"),
+        ("\na: &x {k: 1}\nb: {k: 1, <<: *x}\n", "{a: {k: 1}, b: {k: 2}}"),
+    ] {
+        assert_eq!(edit(text, new), Err(EditError::Heirs(vec![2])), "{new}");
+    }
+    assert_eq!(edit(merged, "{a: {k: 1, l: 1}, b: {k: 2, l: 1, j: 1}}"), Ok(format!("{merged}  k: 2\n")));
+    assert_eq!(edit(merged, "{a: {k: 1}, b: {k: 1, j: 1}}"), Ok(merged.replace("  l: 1\n", "")));
+    assert_eq!(
+        edit(merged, "{a: {k: 2, l: 1}, b: {k: 2, l: 1, j: 1}}"),
+        Ok(merged.replace("k: 1", "k: 2") + "  k: 2\n")
+    );
 }
 
 #[test]
@@ -153,9 +184,17 @@ fn scalars_get_the_text_that_they_have_in_the_new_document() {
         ("a: 1.1 # one\nb: [8]\n", "{a: 1.10, b: [010, NO]}", "a: 1.10 # one\nb: [010, NO]\n"),
         ("a: null # one\nb: {c: 1}\nd: [~]\n", "a:\nb:\n  c:\nd:\n-\n", "a: # one\nb: {c: null}\nd: [~]\n"),
         ("a: &x 1.1 # one\nb: *x\n", "{a: 1.10, b: 1.1}", "a: &x 1.10 # one\nb: 1.1\n"),
+        (
+            "a: x\nb: [x]\n",
+            "{a: 18446744073709551617, b: [x, 18446744073709551617]}",
+            "a: 18446744073709551617\nb: [x, 18446744073709551617]\n",
+        ),
         ("{\"a\": 1}", "a:", "{\"a\": null}"),
     ] {
-        assert_eq!(edit_document(text, &Document::from_yaml(new).unwrap().raw()).as_deref(), Some(expected));
+        assert_eq!(
+            edit_document(text, &Document::from_yaml(new).unwrap().raw(), Heirs::MayRewrite).as_deref(),
+            Ok(expected)
+        );
     }
 }
 
@@ -263,6 +302,6 @@ proptest! {
             prop_assert!(edited.lines().any(|line| line == comment), "{} is lost in {}", comment, edited);
         }
         prop_assert_eq!(edited.contains("\r\n"), edited.contains('\n') && is_crlf);
-        prop_assert_eq!(edit_document(&edited, &(&new).into()), Some(edited));
+        prop_assert_eq!(edit_document(&edited, &(&new).into(), Heirs::Keep), Ok(edited));
     }
 }

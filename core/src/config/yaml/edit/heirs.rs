@@ -1,0 +1,54 @@
+//! Finds the edits that would rewrite the heirs of an anchor: its aliases, and the maps that merge it with `<<`.
+
+use std::collections::BTreeSet;
+
+use super::EditError;
+use super::editor::Editor;
+use crate::config::yaml::read::{Kind, MAX_NODES, Node, Tree};
+
+/// What an edit does if a change would also reach values that are to stay.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Heirs {
+    /// Writes their values in place of what they inherit. For a caller who has given every value.
+    MayRewrite,
+    /// Fails.
+    Keep,
+}
+
+impl Editor<'_> {
+    /// Fails if an alias would lose its anchor. While `is_undoing` the effects of earlier changes, also if an alias
+    /// would be replaced, or an inherited value be overridden. The error has the lines of `original`.
+    pub(super) fn check_heirs_stay(&self, original: &str, is_undoing: bool) -> Result<(), EditError> {
+        let is_replaced = self.is_replaced();
+        let is_overridden = |alias: &Node| {
+            let next = self.overridden_merges.range(..=alias.start).next_back();
+            next.is_some_and(|(_, end)| alias.start < *end)
+        };
+        let affected_anchor = |alias: &Node| {
+            let Kind::Alias(target) = alias.kind else { return None };
+            let anchor = *self.tree.anchors.get(&target)?;
+            let is_affected = match is_replaced(alias.start) {
+                true => is_undoing,
+                false => is_replaced(anchor) || (is_undoing && is_overridden(alias)),
+            };
+            is_affected.then(|| anchor_name(self.tree, anchor))
+        };
+        let names: BTreeSet<&str> = self.tree.nodes().iter().filter_map(affected_anchor).collect();
+        if names.is_empty() {
+            return Ok(());
+        }
+        let original = Tree::read(original, MAX_NODES).map_err(|_| EditError::Impossible)?;
+        let anchors: BTreeSet<_> =
+            original.anchors.values().filter(|at| names.contains(anchor_name(&original, **at))).collect();
+        let line = |at: &usize| 1 + original.text[..*at].matches('\n').count();
+        Err(EditError::Heirs(anchors.into_iter().take(MAX_NAMED_ANCHORS).map(line).collect()))
+    }
+}
+
+const MAX_NAMED_ANCHORS: usize = 10;
+
+/// `at` is the position of its `&`.
+fn anchor_name<'a>(tree: &'a Tree<'_>, at: usize) -> &'a str {
+    let rest = tree.text.get(at + 1..).unwrap_or_default();
+    rest.split(|c: char| !c.is_ascii_alphanumeric() && !matches!(c, '_' | '-')).next().unwrap_or_default()
+}
