@@ -20,6 +20,8 @@ pub(crate) use gocore_etcd_release::paths::{lock, workspace};
 use machine::Machine;
 pub use version::Version;
 
+use crate::skip::{omit_or_fail_in_ci, omits_long_part_outside_ci};
+
 /// The environment variable with the path of the etcd to use. If it is set, no other is considered.
 pub const ETCD_BIN: &str = "ETCD_BIN";
 
@@ -95,6 +97,25 @@ impl Etcd {
         let etcd = Etcd::from_binary(&fetch::unpack_debian(&Machine::current())?, Origin::Debian)?;
         let Version { major, minor, .. } = etcd.version;
         if format!("{major}.{minor}") == line { Ok(etcd) } else { Err(format!("apt-get has {}", etcd.version)) }
+    }
+
+    /// The etcd for this test process, and then, with `CI=true` or `--all`, one of each older release line that the
+    /// library supports.
+    pub fn of_each_release_line() -> &'static [Etcd] {
+        static ETCDS: LazyLock<Vec<Etcd>> = LazyLock::new(|| {
+            let mut etcds = vec![Etcd::find().clone()];
+            if omits_long_part_outside_ci("the library on etcd 3.4, 3.5 and 3.6, which must be built or downloaded") {
+                return etcds;
+            }
+            for line in ["3.6", "3.5", "3.4"] {
+                match Etcd::of_release_line(line) {
+                    Ok(etcd) => etcds.push(etcd),
+                    Err(why) => omit_or_fail_in_ci(&format!("the library on etcd {line}"), &why),
+                }
+            }
+            etcds
+        });
+        &ETCDS
     }
 
     /// Whether this version has the lease fixes. Without them any lock can fail, so tests do not check mutual

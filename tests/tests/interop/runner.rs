@@ -12,7 +12,6 @@ use futures_util::stream::FuturesUnordered;
 use futures_util::{FutureExt, StreamExt};
 use gocore_etcd_tests::agents::{Language, Program, Programs};
 use gocore_etcd_tests::process::{Event, LastLines};
-use gocore_etcd_tests::skip::{omit_or_fail_in_ci, omits_long_part_outside_ci};
 use gocore_etcd_tests::{Agent, Etcd, Server, ServerOptions, eventually, fixtures, skip_or_fail_in_ci};
 use serde_json::{Value, json};
 use tokio::sync::Semaphore;
@@ -107,7 +106,7 @@ pub(crate) async fn run(scenarios: &[Scenario]) {
     static PREFIX: AtomicU32 = AtomicU32::new(0);
     let Some([go, ours]) = programs() else { return };
     let running = FuturesUnordered::new();
-    for (etcd, is_newest) in ETCDS.iter().zip([true, false, false, false]) {
+    for (etcd, is_newest) in Etcd::of_each_release_line().iter().zip([true, false, false, false]) {
         let server = Arc::new(Server::start(ServerOptions::new().etcd(etcd.clone())).await);
         let pairs = if is_newest { vec![(go, ours), (ours, go)] } else { vec![(ours, ours)] };
         for (first, second) in pairs {
@@ -153,18 +152,3 @@ fn programs() -> Option<&'static [Program; 2]> {
     }
     PROGRAMS.available.as_slice().try_into().ok()
 }
-
-/// One etcd of each release line that the library supports, the newest first.
-static ETCDS: LazyLock<Vec<Etcd>> = LazyLock::new(|| {
-    let mut etcds = vec![Etcd::find().clone()];
-    if omits_long_part_outside_ci("the library on etcd 3.4, 3.5 and 3.6, which must be built or downloaded") {
-        return etcds;
-    }
-    for line in ["3.6", "3.5", "3.4"] {
-        match Etcd::of_release_line(line) {
-            Ok(etcd) => etcds.push(etcd),
-            Err(why) => omit_or_fail_in_ci(&format!("the library on etcd {line}"), &why),
-        }
-    }
-    etcds
-});
