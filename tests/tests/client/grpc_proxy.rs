@@ -228,10 +228,13 @@ async fn rounds_of_renewals_through_the_proxy_keep_their_connection() {
 #[tokio::test]
 async fn many_leases_stay_alive() {
     const TTL: Duration = Duration::from_secs(5);
+    /// A pause of this length splits a round of renewals, and the TTL has room for only a few rounds.
+    const STALL: Duration = Duration::from_millis(200);
     repeat_if_stalled(async |stalls| {
         let server = Server::plain().await;
         let proxy = GrpcProxy::start(&server).await;
-        stalls.watch(&server);
+        stalls.watch_with_limit(&server, STALL);
+        stalls.watch_grpc_proxy(&proxy, STALL);
         let client = client([proxy.endpoint()]).await;
         let mut leases = Vec::new();
         for _ in 0..400 {
