@@ -106,6 +106,7 @@ class Proxy:
         self._etcd_address = host, int(port)
         self._unpaused = threading.Event()
         self._unpaused.set()
+        self._pause_at = None
         self._listener = socket.create_server(("127.0.0.1", 0))
         self.endpoint = f"127.0.0.1:{self._listener.getsockname()[1]}"
         threading.Thread(target=self._accept, daemon=True).start()
@@ -113,6 +114,13 @@ class Proxy:
     def pause(self):
         """Pause all traffic."""
         self._unpaused.clear()
+
+    def pause_at(self, text):
+        """Pause all traffic when these bytes arrive, before they are passed on."""
+        self._pause_at = text
+
+    def is_paused(self):
+        return not self._unpaused.is_set()
 
     def resume(self):
         """Resume the traffic."""
@@ -132,6 +140,8 @@ class Proxy:
     def _pump(self, source, sink, recorded):
         with contextlib.suppress(OSError), source, sink:
             while data := source.recv(65536):
+                if self._pause_at and self._pause_at in data:
+                    self.pause()
                 self._unpaused.wait()
                 if self._delay:
                     time.sleep(self._delay)
