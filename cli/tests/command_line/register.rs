@@ -125,6 +125,7 @@ async fn a_url_in_which_another_part_would_pass_for_the_host_is_refused() {
         let url = url.replace("HOST", &address.to_string());
         let refused = shell.run(&["register", "api", "one", "10.0.0.1:80", "--check", &url, "--", "true"]).await;
         assert!(refused.code == 64 && !refused.err.contains("hush"), "{url}: {refused:?}");
+        assert!(url.starts_with("http") || refused.err.contains("only http://host:port/path"), "{refused:?}");
     }
 }
 
