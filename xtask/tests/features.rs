@@ -44,3 +44,15 @@ fn the_demo_the_wheel_and_the_tests_have_the_same_features() {
         }
     }
 }
+
+/// With `signal`, tokio keeps a pair of sockets for ever, and cannot start a runtime after a daemon has closed them. The
+/// shared build has that feature for the command line, so the tests of descriptors must leave the pair open.
+#[test]
+fn the_libraries_for_users_have_no_signal_driver() {
+    for package in ["--package=gocore-etcd-ffi", "--package=gocore-etcd-python"] {
+        let linked = crates(&[package, "--all-features", "--edges=normal"]);
+        let tokio = linked.iter().find(|line| line.starts_with("tokio v")).expect("it uses tokio");
+        // `process` starts that driver too, and enables this feature.
+        assert!(!tokio.contains("signal-hook-registry"), "{package}: {tokio}");
+    }
+}

@@ -3,14 +3,20 @@
 import pytest
 
 PROGRAM = """
-import asyncio, gc, os, stat
+import asyncio, gc, os, socket
 from gocore_etcd import Client, ClosedError, Descriptor, Range, aio, config
 def descriptors():
     return {number for number in range(3, 256) if os.path.exists(f"/dev/fd/{number}")}
 before = descriptors()
-# The quick build shares the command line's tokio, which keeps a pair of sockets for signals. A release has none.
+# The quick build shares the command line's tokio, which keeps one pair of sockets for signals. xtask/tests/features.rs
+# checks that a wheel for users is built without that.
 Client(ENDPOINT).close()
-before |= {number for number in descriptors() if stat.S_ISSOCK(os.fstat(number).st_mode)}
+kept = descriptors() - before
+assert len(kept) in {0, 2}, kept
+for number in kept:
+    with socket.socket(fileno=os.dup(number)) as copy:
+        assert copy.family == socket.AF_UNIX, copy
+before |= kept
 """
 
 USES = {

@@ -97,6 +97,12 @@ async fn closing_the_last_client_ends_the_threads_of_the_library() {
 }
 
 #[tokio::test]
+async fn a_daemon_may_close_all_descriptors_once_it_has_freed_its_client() {
+    let (server, directory) = (Server::plain().await, tempfile::tempdir().expect("a directory"));
+    run(compile("daemon.c"), vec![server.endpoint(), directory.path().display().to_string()]).await;
+}
+
+#[tokio::test]
 async fn no_function_of_a_plugin_runs_after_it_has_finished_and_freed_everything() {
     let (server, directory) = (Server::plain().await, tempfile::tempdir().expect("a directory"));
     run(compile("plugin_end.c"), vec![server.endpoint(), directory.path().display().to_string()]).await;
