@@ -6,7 +6,7 @@ pub(crate) mod leadership;
 use std::sync::Arc;
 use std::time::Duration;
 
-use gocore_etcd_core::bridge::{is_current_fn, stream_until_end};
+use gocore_etcd_core::bridge::{campaign_for_run, is_current_fn, stream_until_end};
 use gocore_etcd_core::{Client as CoreClient, Leader, Leadership as CoreLeadership, Observation};
 use pyo3::IntoPyObjectExt;
 use pyo3::prelude::*;
@@ -51,7 +51,8 @@ pub(crate) fn election_campaign_for_run(
     let (key, ttl) = (key.to_owned(), Duration::from_nanos(ttl));
     catch_errors(py, op, || {
         let connection = client.connection(op)?.clone();
-        let campaign = |client: CoreClient| async move { client.campaign_for_run(&key, &identity, ttl, has_led).await };
+        let campaign =
+            |client: CoreClient| async move { campaign_for_run(&client, &key, &identity, ttl, has_led).await };
         client
             .prepare(call, campaign, |py, leadership| Leadership::new(connection, Arc::new(leadership)).into_py_any(py))
     })

@@ -20,7 +20,7 @@ pub(crate) struct Lease(Releasable<CoreLease>);
 
 impl Drop for Lease {
     fn drop(&mut self) {
-        self.0.keep_for_ttl("lease", CoreLease::is_alive, CoreLease::keep_for_ttl);
+        self.0.keep_for_ttl("lease", CoreLease::is_alive);
     }
 }
 

@@ -21,7 +21,7 @@ pub(crate) struct Lock(Releasable<CoreLock>);
 
 impl Drop for Lock {
     fn drop(&mut self) {
-        self.0.keep_for_ttl("lock", CoreLock::is_held, CoreLock::keep_for_ttl);
+        self.0.keep_for_ttl("lock", CoreLock::is_held);
     }
 }
 

@@ -4,7 +4,7 @@
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
-use gocore_etcd_core::bridge::{CancelToken, ForkGuarded, warn_of_collected};
+use gocore_etcd_core::bridge::{CancelToken, CollectedEnd, ForkGuarded, KeepForTtl, warn_of_collected};
 use gocore_etcd_core::{Client as CoreClient, Result};
 use pyo3::IntoPyObjectExt;
 use pyo3::prelude::*;
@@ -58,18 +58,15 @@ impl<T> Releasable<T> {
         if let Some(Shared { key, connection, .. }) = self.if_dropped_while_active(kind, is_active)
             && is_running_python_code()
         {
-            warn_of_collected(&connection.client, kind, key);
+            warn_of_collected(&connection.client, kind, key, CollectedEnd::AtOnce);
         }
     }
 
-    /// As [`warn_if_active`](Self::warn_if_active), but `keep` makes a result of [`prepare_acquire`] last for one more
-    /// TTL.
-    pub(crate) fn keep_for_ttl(
-        &self,
-        kind: &'static str,
-        is_active: fn(&T) -> bool,
-        keep: fn(Arc<T>, &CoreClient, CancelToken),
-    ) {
+    /// As [`warn_if_active`](Self::warn_if_active), but a result of [`prepare_acquire`] lasts for one more TTL.
+    pub(crate) fn keep_for_ttl(&self, kind: &'static str, is_active: fn(&T) -> bool)
+    where
+        T: KeepForTtl,
+    {
         let Some(Shared { held, key, connection, call_failed }) = self.if_dropped_while_active(kind, is_active) else {
             return;
         };
@@ -77,9 +74,9 @@ impl<T> Releasable<T> {
             None => self.warn_if_active(kind, is_active),
             Some(call_failed) if call_failed.is_cancelled() => {}
             Some(call_failed) => {
-                keep(held.clone(), &connection.client, call_failed.clone());
+                held.clone().keep_for_ttl(&connection.client, call_failed.clone());
                 if is_running_python_code() {
-                    connection.client.warn_of_kept_for_ttl(kind, key);
+                    warn_of_collected(&connection.client, kind, key, CollectedEnd::AfterTtl);
                 }
             }
         }

@@ -11,8 +11,6 @@ use crate::coordination::lock_queue::Contender;
 use crate::lock::job::{Job, OnceOptions, Run};
 use crate::lock::{Lock, LockOptions};
 
-mod dropped;
-
 /// The last second of the year 9999, in milliseconds since 1970.
 pub const MAX_DUE_MS: i64 = MAX_UNIX_SECONDS as i64 * 1000;
 

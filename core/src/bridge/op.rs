@@ -12,6 +12,7 @@ use tokio_util::task::task_tracker::TaskTrackerToken;
 
 use super::panic_guard::{panic_for_a_test, panic_to_error};
 use super::runtime::{Runtime, Work};
+use crate::base::error::outage::PendingRequests;
 use crate::base::error::{Error, ErrorKind, Result};
 use crate::base::sync::locked;
 use crate::base::time::Deadline;
@@ -111,7 +112,7 @@ impl Operation {
     /// Starts `work` on `runtime`. `complete` is called exactly once, on the thread that runs the runtime, so it must
     /// not block. It receives the result, or Cancelled if the operation was cancelled first, DeadlineExceeded at the
     /// timeout, Internal if `work` panicked, Closed if the runtime ended. DeadlineExceeded has the cause that the
-    /// [client](Runtime::for_client) of `runtime` knows.
+    /// [client](Runtime::for_client) of `runtime` knows. It counts as an error of an outage if a request had no answer.
     pub fn start<T: Send + 'static>(
         runtime: &Runtime,
         op: &'static str,
@@ -138,7 +139,7 @@ impl Operation {
         complete: impl FnOnce(Result<T>) + Send + 'static,
     ) -> (Self, Work) {
         let deadline = timeout.deadline();
-        let error_result = move |kind| Err(Error::new(kind, op).with_maybe_applied(writes));
+        let error = move |kind| Error::new(kind, op).with_maybe_applied(writes);
         let completion = Completion { op, complete: Some(complete), result_type: std::marker::PhantomData };
         let (cancel_token, with_known_causes) = (cancel.0.clone(), runtime.known_causes());
         let write = writes.then(|| {
@@ -161,20 +162,26 @@ impl Operation {
             }))
             .catch_unwind(),
         );
-        let work = Box::pin(async move {
+        let work = Box::pin(PendingRequests::count_in(async move {
+            let timeout = async {
+                deadline.wait_until_passed().await;
+                // Asked here, because `select!` drops the work before it runs a handler.
+                let timed_out = error(ErrorKind::DeadlineExceeded);
+                if PendingRequests::exist() { timed_out.caused_by_outage() } else { timed_out }
+            };
             let result = tokio::select! {
                 biased;
                 result = work => result.unwrap_or_else(|panic| Err(panic_to_error(op, &*panic))),
-                () = cancel_token.cancelled() => error_result(ErrorKind::Cancelled),
-                () = deadline.wait_until_passed() => error_result(ErrorKind::DeadlineExceeded),
+                () = cancel_token.cancelled() => Err(error(ErrorKind::Cancelled)),
+                timed_out = timeout => Err(timed_out),
             };
             drop(write);
-            let result = result.map_err(with_known_causes);
+            let result = result.map_err(mark_unanswered_write).map_err(with_known_causes);
             // A panic here is a bug in the C library or the Python package. It is logged, and the thread continues.
             if let Err(panic) = std::panic::catch_unwind(AssertUnwindSafe(|| completion.complete(result))) {
                 drop(panic_to_error(op, &*panic));
             }
-        });
+        }));
         (operation, work)
     }
 
@@ -207,6 +214,11 @@ impl Operation {
         }
         self.cancel.cancel();
     }
+}
+
+/// A write that has timed out had no answer either, also if another task sends it, as that of a registration.
+fn mark_unanswered_write(error: Error) -> Error {
+    if error.kind() == ErrorKind::DeadlineExceeded && error.maybe_applied() { error.caused_by_outage() } else { error }
 }
 
 /// Calls the completion exactly once, even if it is dropped with the runtime.

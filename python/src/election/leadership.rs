@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use futures_util::FutureExt;
 use gocore_etcd_core::Leadership as CoreLeadership;
-use gocore_etcd_core::bridge::work_ended;
+use gocore_etcd_core::bridge::{was_interrupted, work_ended};
 use pyo3::IntoPyObjectExt;
 use pyo3::prelude::*;
 
@@ -23,7 +23,7 @@ pub(crate) struct Leadership(pub(super) Releasable<CoreLeadership>);
 
 impl Drop for Leadership {
     fn drop(&mut self) {
-        self.0.keep_for_ttl("leadership", CoreLeadership::is_leader, CoreLeadership::keep_for_ttl);
+        self.0.keep_for_ttl("leadership", CoreLeadership::is_leader);
     }
 }
 
@@ -44,7 +44,7 @@ lock_like_methods! { Leadership, "election", is_leader, resign as "election.resi
 
     /// Whether a result that the leader's work returns now does not count. False in a forked child.
     fn was_interrupted(&self) -> bool {
-        self.0.get("election.run").is_ok_and(|leadership| leadership.was_interrupted())
+        self.0.get("election.run").is_ok_and(was_interrupted)
     }
 
     /// Starts waiting until closing no longer waits for the leader's work; the result is None.

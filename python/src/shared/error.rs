@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use gocore_etcd_core::bridge::{closed_client_id, new_error};
+use gocore_etcd_core::bridge::{closed_client_id, is_outage, new_error};
 use gocore_etcd_core::{Error, ErrorKind};
 use pyo3::prelude::*;
 
@@ -33,7 +33,7 @@ fn make_exception(from_native: &Bound<'_, PyAny>, error: &Error) -> PyResult<Py<
     if let Some(revision) = error.compact_revision() {
         exception.setattr("compact_revision", revision)?;
     }
-    if error.is_outage() {
+    if is_outage(error) {
         exception.setattr("_is_outage", true)?;
     }
     Ok(exception.unbind())

@@ -270,6 +270,38 @@ def test_work_that_fails_in_an_outage_is_logged_and_runs_again(api, proxied, pre
     assert ["kv.get" in message for message in caplog.messages if "failed in an outage" in message] == [True]
 
 
+REQUESTS = {
+    "leader": lambda client: client.leader("other", timeout=0.2),
+    "discover": lambda client: client.discover("web", timeout=0.2),
+    "lease": lambda client: client.lease(10, timeout=0.2),
+    "try_lock": lambda client: client.try_lock("other", ttl=600, timeout=0.2),
+    "lock with a new session": lambda client: client.lock("other", ttl=60, timeout=0.2),
+    "publish": lambda client: client.kv.publish(client.key("other"), "", timeout=0.2),
+    "once": lambda client: client.once("job", 3600, timeout=0.2),
+    "put": lambda client: client.kv.put(client.key("other"), "", timeout=0.2),
+}
+
+
+@each_api
+@pytest.mark.parametrize("call", REQUESTS.values(), ids=REQUESTS)
+def test_a_timeout_that_ends_before_the_outage_is_known_does_not_end_the_call(api, proxied, prefix, call):
+    (_, proxy), runs = proxied, []
+    with api.Client(proxy.endpoint, prefix=prefix) as client:
+
+        @client.run_as_leader("k", "me", ttl=600)
+        def work(leadership):
+            runs.append(leadership.token)
+            if len(runs) == 1:
+                proxy.pause()
+                try:
+                    call(client)
+                finally:
+                    proxy.resume()
+            return len(runs)
+
+        assert work() == 2
+
+
 @each_api
 def test_the_timeout_of_a_wait_for_another_program_ends_the_call(client, other_client):
     with other_client.lock("taken"):

@@ -4,11 +4,13 @@
 //! an error to a type of its own, so its task also remembers how its last call has ended.
 
 use std::cell::Cell;
+use std::sync::Arc;
 
 use super::Error;
 
 tokio::task_local! {
     static LAST_OUTAGE: Cell<Option<Error>>;
+    static PENDING_REQUESTS: PendingRequests;
 }
 
 impl Error {
@@ -20,8 +22,7 @@ impl Error {
     }
 
     /// Whether an outage of etcd has caused it, so that the work of a leader that fails with it runs again.
-    #[doc(hidden)]
-    pub fn is_outage(&self) -> bool {
+    pub(crate) fn is_outage(&self) -> bool {
         self.0.is_outage
     }
 }
@@ -37,4 +38,27 @@ pub(crate) fn with_last_outage<T>(work: impl Future<Output = T>) -> impl Future<
     // Boxed before it becomes part of other futures, which would copy it.
     let work = Box::pin(work);
     LAST_OUTAGE.scope(Cell::new(None), async { (work.await, LAST_OUTAGE.with(Cell::take)) })
+}
+
+/// Counts the requests whose answer an operation awaits. Its timeout drops them, so they cannot mark their own errors.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct PendingRequests(#[cfg_attr(not(feature = "bridge"), expect(dead_code))] Arc<()>);
+
+impl PendingRequests {
+    /// Counts a request of the current operation, if there is one, until the result is dropped.
+    pub(crate) fn add_one() -> Option<Self> {
+        PENDING_REQUESTS.try_with(Self::clone).ok()
+    }
+
+    /// Runs an operation, and counts its requests.
+    #[cfg(feature = "bridge")]
+    pub(crate) fn count_in<F: Future>(operation: F) -> impl Future<Output = F::Output> {
+        PENDING_REQUESTS.scope(Self::default(), operation)
+    }
+
+    /// Whether the current operation awaits an answer.
+    #[cfg(feature = "bridge")]
+    pub(crate) fn exist() -> bool {
+        PENDING_REQUESTS.try_with(|requests| Arc::strong_count(&requests.0) > 1).unwrap_or(false)
+    }
 }

@@ -24,7 +24,7 @@ use std::time::Duration;
 use tokio::sync::{Notify, oneshot};
 
 use super::{KeyValue, KvClient, Op, OpResult, Txn, TxnResult, check_key};
-use crate::base::error::outage::note_outcome;
+use crate::base::error::outage::{PendingRequests, note_outcome};
 use crate::base::error::{Error, ErrorKind, Result};
 use crate::base::sync::locked;
 use crate::base::tasks::Tasks;
@@ -131,6 +131,7 @@ impl GetBatcher {
     }
 
     async fn get_with_others(&self, kv_client: &KvClient, tasks: &Tasks, key: Vec<u8>) -> GetOutcome {
+        let _pending = PendingRequests::add_one();
         let (waiting_get, response) = self.enqueue(key, kv_client.deadline());
         yield_once().await;
         // Created before the check, so that a request that ends in between is noticed.

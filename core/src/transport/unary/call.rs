@@ -7,7 +7,7 @@ use tracing::Instrument;
 
 use super::retry::{Call, Outcome};
 use super::retry_policy::RetryPolicy;
-use crate::base::error::outage::note_outcome;
+use crate::base::error::outage::{PendingRequests, note_outcome};
 use crate::base::error::{Error, ErrorKind, Result, printable};
 use crate::base::time::SuspendAwareInstant;
 use crate::transport::handle::Transport;
@@ -28,6 +28,7 @@ impl Transport {
     /// # Cancel safety
     /// Dropping the future discards the response. A write that was sent may still be applied.
     pub(crate) async fn call<R: Request>(&self, call: Call<'_>, request: &R) -> Result<R::Response> {
+        let _pending = PendingRequests::add_one();
         let started = SuspendAwareInstant::now();
         let span = tracing::debug_span!("etcd_request", op = call.op, key = printable(call.key));
         // Boxed only if the span is enabled, because a future that is instrumented takes its space twice.

@@ -8,7 +8,7 @@ import random
 from typing import TYPE_CHECKING, Final, TypeVar
 
 from gocore_etcd._election import AGAIN, Again
-from gocore_etcd._errors import ClosedError, DeadlineExceededError, EtcdError, LostError, WrongContextError
+from gocore_etcd._errors import ClosedError, EtcdError, LostError, WrongContextError
 from gocore_etcd._internal.shared.log import emit
 
 if TYPE_CHECKING:
@@ -56,7 +56,7 @@ def result_or_again(leadership: LeadershipBase, value: T) -> T | Again:
 def report_outage(leadership: LeadershipBase, error: BaseException) -> bool:
     """Return whether the work has raised nothing but errors of an outage, and log them if so."""
     errors = _ungrouped(error)
-    if not all(map(_is_outage, errors)):
+    if not all(isinstance(each, EtcdError) and each._is_outage for each in errors):  # noqa: SLF001
         return False
     emit(
         logging.WARNING,
@@ -69,13 +69,8 @@ def report_outage(leadership: LeadershipBase, error: BaseException) -> bool:
 
 def is_only_loss(error: BaseException) -> bool:
     """Return whether the work has raised nothing but LostError and errors of an outage."""
-    return all(isinstance(each, LostError) or _is_outage(each) for each in _ungrouped(error))
-
-
-def _is_outage(error: BaseException) -> bool:
-    if isinstance(error, DeadlineExceededError) and error.maybe_applied:
-        return True  # A write got no answer. If the call's own timeout has ended it, the core has not marked that.
-    return isinstance(error, EtcdError) and error._is_outage  # noqa: SLF001
+    others = [each for each in _ungrouped(error) if not isinstance(each, LostError)]
+    return all(isinstance(each, EtcdError) and each._is_outage for each in others)  # noqa: SLF001
 
 
 def _ungrouped(error: BaseException) -> list[BaseException]:

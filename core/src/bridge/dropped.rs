@@ -14,18 +14,20 @@ use crate::lease::Lease;
 use crate::lock::Lock;
 use crate::protocol::lease_client::LeaseEnd;
 
-impl Lock {
+/// A lock, a leadership or a lease.
+pub trait KeepForTtl {
     /// Call this instead of dropping it. It ends after its TTL, or when `client` closes or `end_now` is cancelled.
-    #[doc(hidden)]
-    pub fn keep_for_ttl(self: Arc<Self>, client: &Client, end_now: CancelToken) {
+    fn keep_for_ttl(self: Arc<Self>, client: &Client, end_now: CancelToken);
+}
+
+impl KeepForTtl for Lock {
+    fn keep_for_ttl(self: Arc<Self>, client: &Client, end_now: CancelToken) {
         release_after_ttl(self, Self::owner, client, end_now);
     }
 }
 
-impl Leadership {
-    /// Call this instead of dropping it. It ends after its TTL, or when `client` closes or `end_now` is cancelled.
-    #[doc(hidden)]
-    pub fn keep_for_ttl(self: Arc<Self>, client: &Client, end_now: CancelToken) {
+impl KeepForTtl for Leadership {
+    fn keep_for_ttl(self: Arc<Self>, client: &Client, end_now: CancelToken) {
         release_after_ttl(self, Self::owner, client, end_now);
     }
 }
@@ -47,10 +49,8 @@ fn release_after_ttl<T: Send + Sync + 'static>(
     });
 }
 
-impl Lease {
-    /// Call this instead of dropping it. It ends after its TTL, or when `client` closes or `end_now` is cancelled.
-    #[doc(hidden)]
-    pub fn keep_for_ttl(self: Arc<Self>, client: &Client, end_now: CancelToken) {
+impl KeepForTtl for Lease {
+    fn keep_for_ttl(self: Arc<Self>, client: &Client, end_now: CancelToken) {
         let lease = self.abandon();
         let expiry = Deadline::after(lease.ttl());
         let (leases, tasks) = (client.lease_client().clone(), client.tasks().clone());
@@ -65,16 +65,26 @@ impl Lease {
     }
 }
 
-impl Client {
-    /// Warns that a handle was passed to its `keep_for_ttl`, once for each client and `kind`, such as `lock`.
-    #[doc(hidden)]
-    pub fn warn_of_kept_for_ttl(&self, kind: &'static str, key: &str) {
-        if self.should_warn_of(kind) {
-            tracing::warn!(
-                target: "gocore_etcd_core", key = (!key.is_empty()).then_some(key),
-                "a {kind} ends after its TTL because nothing refers to it any more: use it in a `with` block, or keep \
-                 it in a variable and release it when the work is done"
-            );
-        }
+/// When a handle ends that a garbage collector has dropped.
+#[derive(Clone, Copy, Debug)]
+pub enum CollectedEnd {
+    /// It has ended.
+    AtOnce,
+    /// It was passed to [`KeepForTtl::keep_for_ttl`].
+    AfterTtl,
+}
+
+/// Warns that a garbage collector has dropped an active handle, once for each client and `kind`, such as `lock`.
+pub fn warn_of_collected(client: &Client, kind: &'static str, key: &str, end: CollectedEnd) {
+    if client.should_warn_of(kind) {
+        let ends = match end {
+            CollectedEnd::AtOnce => "has ended",
+            CollectedEnd::AfterTtl => "ends after its TTL",
+        };
+        tracing::warn!(
+            target: "gocore_etcd_core", key = (!key.is_empty()).then_some(key),
+            "a {kind} {ends} because nothing refers to it any more: use it in a `with` block, or keep it in a variable \
+             and release it when the work is done"
+        );
     }
 }
