@@ -35,11 +35,32 @@ def test_a_write_that_an_alias_would_hide_is_refused(make_manager, config_dir, c
     assert "ignored" not in caplog.text
 
 
-def test_a_value_that_an_alias_hides_is_logged_once(make_manager, config_dir, caplog):
-    config_dir.write("database_url: stored")
-    settings = make_manager(Database(), overrides={"url": "override"})
-    assert [settings.read().url, settings.read().url] == ["stored", "stored"]
-    assert caplog.text.count("url is ignored, because the field is also set as 'database_url'") == 1
+def test_a_value_that_an_alias_in_the_same_layer_hides_is_logged_once(make_manager, config_dir, caplog):
+    config_dir.write("{database_url: first, db_url: second}")
+    settings = make_manager(Database())
+    assert [settings.read().url, settings.read().url] == ["first", "first"]
+    assert caplog.text.count("db_url is ignored, because the field is also set as 'database_url'") == 1
+
+
+@pytest.mark.parametrize("lower", ["database_url", "db_url", "url"])
+@pytest.mark.parametrize("higher", ["database_url", "db_url", "url"])
+def test_the_higher_layer_wins_under_any_name_of_a_field(make_manager, config_dir, caplog, lower, higher):
+    config_dir.write(f"main: {{{lower}: stored}}")
+    settings = make_manager(Shop(), overrides={"main": {higher: "override"}})
+    assert settings.read().main.url == "override"
+    changed = settings.update(lambda shop: setattr(shop.main, "pool", 2))
+    assert (changed.main.url, changed.main.pool) == ("override", 2)
+    assert "override" not in config_dir.file.read_text()
+    assert "ignored" not in caplog.text
+
+
+def test_a_section_is_merged_from_layers_that_use_different_names(make_manager, config_dir):
+    class Model(pydantic.BaseModel):
+        main: Database = pydantic.Field(Database(), validation_alias=pydantic.AliasChoices("main", "primary"))
+
+    config_dir.write("main: {db_url: stored, pool: 2}")
+    main = make_manager(Model, overrides={"primary": {"pool": 3}}).read().main
+    assert (main.url, main.pool) == ("stored", 3)
 
 
 def test_a_field_with_an_alias_path_is_read(make_manager, config_dir):

@@ -69,6 +69,27 @@ def test_a_validator_may_refuse_by_returning_false(make_manager):
         make_manager(validate=lambda _: asyncio.sleep(0)).write(Settings())
 
 
+@pytest.mark.parametrize(
+    ("verdict", "reason"),
+    [
+        ("port: too low", "port: too low"),
+        (ValueError("port: too low"), "port: too low"),
+        ((False, "port: too low"), "port: too low"),
+        ((False, ValueError("port: too low")), "port: too low"),
+        ((False, None), "no reason"),
+        (0, "no reason"),
+    ],
+)
+def test_a_validator_may_refuse_by_returning_its_reason_or_zero(make_manager, verdict, reason):
+    with pytest.raises(MalformedError, match=reason):
+        make_manager({"port": 1}, validate=lambda _: verdict).read()
+
+
+@pytest.mark.parametrize("verdict", [None, True, 1, "", (True, "fine"), (0, 1), {}, object()])
+def test_any_other_result_of_a_validator_accepts(make_manager, verdict):
+    assert make_manager({"port": 1}, validate=lambda _: verdict).read() == {"port": 1}
+
+
 def test_invalid_arguments_are_refused_by_name(make_manager, client):
     for wrong, options, name in (
         (dict, {}, "defaults"),

@@ -5,7 +5,7 @@ from datetime import timedelta
 
 import pytest
 
-from gocore_etcd import FileSource, InvalidArgumentError, MalformedError, NotFoundError, config
+from gocore_etcd import ConflictError, FileSource, InvalidArgumentError, MalformedError, NotFoundError, config
 from support.async_adapter import each_api
 
 
@@ -66,10 +66,8 @@ def test_a_refused_value_is_repaired_with_a_message(client):
     assert [(each.action, each.message) for each in source.history()][-1] == ("set port", "repair")
 
 
-@pytest.mark.parametrize(("call", "hosts"), [("write", ["a", "b"]), ("set", ["theirs"]), ("update", ["theirs"])])
-def test_during_a_watch_only_writing_an_old_copy_undoes_the_change_of_another_client(
-    client, other_client, until, call, hosts
-):
+@pytest.mark.parametrize("call", ["write", "set", "update"])
+def test_during_a_watch_no_call_undoes_the_change_of_another_client(client, other_client, until, call):
     theirs = other_client.config_source("shop")
     theirs.save({"port": 80, "hosts": ["a", "b"]})
     settings = config.Manager("shop", Shop, source=client.config_source("shop"), save_defaults=False)
@@ -78,18 +76,20 @@ def test_during_a_watch_only_writing_an_old_copy_undoes_the_change_of_another_cl
     theirs.save({"port": 80, "hosts": ["theirs"]})
     until(lambda: settings.get().hosts == ["theirs"])
     if call == "write":
-        settings.write(replace(old_copy, port=81))
+        with pytest.raises(ConflictError, match="hosts"):
+            settings.write(replace(old_copy, port=81))
+        settings.write(replace(settings.get(), port=81))
     elif call == "set":
         settings.set("port", 81)
     else:
         settings.update(lambda newest: replace(newest, port=81))
     settings.stop_watch()
-    assert theirs.load().nested() == {"port": 81, "hosts": hosts}
+    assert theirs.load().nested() == {"port": 81, "hosts": ["theirs"]}
 
 
 @pytest.mark.parametrize("is_refused", [False, True])
-@pytest.mark.parametrize(("call", "hosts"), [("write", ["a", "b"]), ("set", ["theirs"]), ("update", ["theirs"])])
-def test_until_a_read_has_succeeded_only_write_replaces_stored_values_with_defaults(client, call, hosts, is_refused):
+@pytest.mark.parametrize("call", ["write", "set", "update"])
+def test_until_a_read_has_succeeded_no_call_replaces_stored_values_with_defaults(client, call, is_refused):
     source = client.config_source("shop")
     settings = config.Manager("shop", Shop, source=source, validate=is_valid, save_defaults=True)
     if is_refused:
@@ -99,10 +99,11 @@ def test_until_a_read_has_succeeded_only_write_replaces_stored_values_with_defau
     if not is_refused or call == "update":  # `update` reads first, so it needs a valid port
         source.save({"port": 80, "hosts": ["theirs"]})
     if call == "write":
-        settings.write(replace(settings.get(), port=81))
-    elif call == "set":
-        settings.set("port", 81)
-    else:
+        with pytest.raises(MalformedError if is_refused else ConflictError, match="`set`"):
+            settings.write(replace(settings.get(), port=81))
+    if call == "update":
         settings.update(lambda newest: replace(newest, port=81))
+    else:
+        settings.set("port", 81)
     stored = source.load()
-    assert (stored["port"], stored["hosts"]) == (81, hosts)
+    assert (stored["port"], stored["hosts"]) == (81, ["theirs"])

@@ -68,17 +68,6 @@ main()
 """)
 
 
-@each_api
-@pytest.mark.parametrize(("verdict", "count"), [("s3cret", 1), (ValueError("s3cret"), 1), ("", 0), (True, 0)])
-def test_a_validator_that_returns_its_reason_accepts_and_warns_once(make_manager, caplog, verdict, count):
-    manager = make_manager({"port": 1}, validate=lambda _: verdict)
-    manager.read()
-    manager.set("port", 2)
-    assert manager.get() == {"port": 2}
-    assert caplog.text.count("raise ValueError") == count
-    assert "s3cret" not in caplog.text
-
-
 def test_files_that_a_manager_does_not_read_are_named(warnings_of, tmp_path):
     (tmp_path / "app.json").write_text('{"port": 2}')
     first_start, second_start = warnings_of(f"""

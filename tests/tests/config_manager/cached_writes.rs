@@ -21,7 +21,7 @@ async fn with_outdated_cache(server: &Server, request_timeout: Duration) -> (Man
     let earlier = Client::connect(config.clone()).await.expect("connect");
     manager_of(&earlier).write(settings("a", 80)).await.expect("write");
     earlier.close().await.expect("close");
-    manager_of(&client_of(server).await).write(settings("a", 81)).await.expect("write");
+    manager_of(&client_of(server).await).set("server.port", 81).await.expect("set");
     proxy.reset_and_refuse_connections();
     (manager_of(&Client::connect(config.request_timeout(request_timeout)).await.expect("connect")), proxy, cache)
 }

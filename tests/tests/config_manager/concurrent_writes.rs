@@ -95,6 +95,7 @@ async fn each_write_pauses_after_a_conflict_and_gives_up_after_100_attempts() {
         let error = written.expect_err("it is never saved");
         assert_eq!((error.kind(), saves.swap(0, Ordering::Relaxed)), (ErrorKind::Conflict, 100));
     };
+    manager.read().await.expect("read");
     assert_ended(manager.write(json!({"port": 2})).await.map(drop));
     assert_ended(manager.set("port", 2).await.map(drop));
     assert_ended(manager.unset("port").await.map(drop));
@@ -126,6 +127,6 @@ async fn a_write_goes_on_while_the_validator_of_an_earlier_one_waits_for_it() {
     let base = Directory::with("port: 1");
     let engine = Engine::new(Setup { name: "app".into(), path: base.path(), ..Setup::default() }, ()).expect("valid");
     let write = async |yaml| engine.write(&engine.snapshot(), Document::from_yaml(yaml).expect("YAML")).await;
-    let _in_validation = write("port: 2").await.expect("a candidate");
+    let _in_validation = write("limit: 2").await.expect("a candidate");
     tokio::time::timeout(WAIT_TIMEOUT, write("pool: 2")).await.expect("in time").expect("a candidate");
 }

@@ -124,3 +124,40 @@ async fn strings_without_quotes_stay_as_they_were_written_inside_flatten_too() {
     let read = read(outer("0", 1, &["a"]), "at: {name: a, pin: 01234, port: 0x50, zones: [no, 1.10]}").await;
     assert_eq!(read, outer("01234", 80, &["no", "1.10"]));
 }
+
+#[tokio::test]
+async fn another_variant_is_stored_with_the_values_that_the_former_one_had_too() {
+    async fn check<T>(default: fn() -> T, other: fn() -> T)
+    where
+        T: std::fmt::Debug + PartialEq + Serialize + DeserializeOwned + Send + Sync + 'static,
+    {
+        for stored in [None, Some("{}"), Some("at: {unknown: 1}")] {
+            let directory = stored.map_or_else(Directory::empty, Directory::with);
+            let at = |value| BTreeMap::from([("at".to_owned(), value)]);
+            let manager = || Manager::new("app", at(default())).path(directory.path());
+            manager().update(|_| at(other())).await.expect("update");
+            assert_eq!(*manager().read().await.expect("read"), at(other()), "{stored:?}");
+        }
+    }
+    check(disk, || Store::Memory { size: 5 }).await;
+    check(file, || Target::Server { url: "b".to_owned(), retries: 3 }).await;
+}
+
+#[tokio::test]
+async fn so_is_another_variant_in_an_entry_that_the_defaults_lack() {
+    #[derive(Debug, PartialEq, Serialize, Deserialize)]
+    #[serde(tag = "kind")]
+    enum Queue {
+        Local {
+            #[serde(default)]
+            size: u32,
+        },
+        Remote {
+            size: u32,
+        },
+    }
+    let directory = Directory::with("jobs: {kind: Local}");
+    let manager = Manager::new("app", BTreeMap::<String, Queue>::new()).path(directory.path());
+    let remote = || BTreeMap::from([("jobs".to_owned(), Queue::Remote { size: 0 })]);
+    assert_eq!(*manager.update(|_| remote()).await.expect("update"), remote());
+}

@@ -162,7 +162,7 @@ async fn every_save_is_reported_once_and_never_partly() {
             let entries = [("host", "a"), ("max_connections", "10"), ("server.port", text.as_str())];
             save_as_go(&client, Duration::from_millis(20), &entries).await;
         } else {
-            manager.write(settings("a", port)).await.expect("write");
+            manager.update(|_| settings("a", port)).await.expect("update");
         }
         for reported in [&reported, &other_reported] {
             assert_eq!(reported.next().await, format!("{} -> {port}", port - 1));

@@ -29,6 +29,7 @@ mod reports;
 mod serde_oracle;
 mod set;
 mod similar_names;
+mod stale_writes;
 mod start;
 mod typed;
 mod untyped;

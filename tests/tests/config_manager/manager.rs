@@ -74,6 +74,7 @@ async fn a_refused_configuration_leaves_the_old_one_active_and_reports_why() {
     directory.write("server: {port: 2}");
     assert_eq!(reported.next().await, "1 -> 2");
     assert!(manager.last_error().is_none());
+    manager.read().await.expect("read");
     let error = manager.write(settings("a", 0)).await.expect_err("refused");
     assert_eq!((error.kind(), directory.read().as_str()), (ErrorKind::InvalidArgument, "server: {port: 2}"));
     assert!(manager.last_error().is_none(), "the stored configuration is active");

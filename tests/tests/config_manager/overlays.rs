@@ -74,34 +74,6 @@ async fn the_file_is_still_watched_when_the_client_of_its_overlay_was_closed() {
 }
 
 #[tokio::test]
-async fn a_write_does_not_store_what_an_overlay_had_when_the_program_got_its_configuration() {
-    let (base, overlay) = (Directory::with("server: {port: 1}\n"), Directory::with("host: first"));
-    let source = FileSource::new(overlay.path(), "app").expect("a source");
-    let manager = manager(settings("a", 80)).path(base.path()).overlay(source);
-    assert_eq!(manager.read().await.expect("read").host, "first");
-    overlay.write("host: second");
-    manager.read().await.expect("read");
-    manager.write(settings("first", 2)).await.expect("write");
-    assert_eq!((base.read().as_str(), manager.get().host.as_str()), ("server: {port: 2}\n", "second"));
-
-    overlay.write("host: second\nmax_connections: 11");
-    let stale = manager.read().await.expect("read");
-    overlay.write("host: second");
-    manager.read().await.expect("read");
-    assert_eq!(manager.write((*stale).clone()).await.expect_err("a stale number").kind(), ErrorKind::Conflict);
-
-    overlay.write("max_connections: 10");
-    manager.read().await.expect("read");
-    let error = manager.write(settings("second", 3)).await.expect_err("the overlay has changed");
-    assert!(error.kind() == ErrorKind::Conflict && error.to_string().contains("\"host\""), "{error}");
-    assert_eq!(base.read(), "server: {port: 2}\n");
-    // The conflict was reported, so the program now wants to store this value.
-    manager.write(settings("second", 3)).await.expect("write");
-    manager.update(|_| settings("first", 3)).await.expect("update");
-    assert_eq!(base.read(), "server: {port: 3}\nhost: first\n");
-}
-
-#[tokio::test]
 async fn a_copy_of_a_section_does_not_store_the_secrets_of_an_overlay() {
     let base = Directory::with("replicas: []\n");
     let overlay = Directory::with("db: {password: former}");

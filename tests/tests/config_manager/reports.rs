@@ -111,6 +111,19 @@ async fn a_report_says_who_has_applied_refused_or_failed_which_document() {
 }
 
 #[tokio::test]
+async fn the_error_of_a_getter_blames_only_its_path() {
+    let (_server, client, source) = setup().await;
+    let with_getter = reporting(&client).validate(|settings: &Settings| match settings.server.port {
+        81 => gocore_etcd_core::config::engine::typed_at::<bool>(&Document::from_serialize(settings)?, "server.port")
+            .map(drop),
+        _ => Ok(()),
+    });
+    let _manager = watching(with_getter).await;
+    let revision = save_yaml(&source, "{host: other, server: {port: 81}}").await;
+    assert_eq!(report(&source, revision, Refused).await.refused, ["server.port"]);
+}
+
+#[tokio::test]
 async fn a_value_that_is_not_yaml_is_refused_for_as_long_as_it_is_stored() {
     let (server, client, source) = setup().await;
     let _manager = watching(reporting(&client)).await;

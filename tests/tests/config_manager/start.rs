@@ -46,11 +46,11 @@ async fn a_read_stores_nothing_so_the_next_release_gets_its_own_defaults() {
 }
 
 #[tokio::test]
-async fn a_write_after_a_refused_read_keeps_the_values_that_it_does_not_change() {
+async fn a_set_after_a_refused_read_keeps_the_values_that_it_does_not_change() {
     let directory = Directory::with("host: production\nserver: {port: 0}\n");
     let manager = manager(settings("a", 80)).path(directory.path());
     manager.read().await.expect_err("refused");
-    manager.write(settings("a", 81)).await.expect("write");
+    manager.set("server.port", 81).await.expect("set");
     assert_eq!(directory.read(), "host: production\nserver: {port: 81}\n");
 }
 

@@ -5,10 +5,15 @@
 //! not apply to it. But documents are merged before they are converted, and serde does not describe types. Its errors
 //! do. So each map of the defaults is replaced by a boolean in turn, and the resulting error is examined.
 
+use std::cell::LazyCell;
+
 use serde::de::DeserializeOwned;
 
 use super::fields::{Field, Kind};
+use super::setup::Settings;
+use crate::config::change::difference;
 use crate::config::de::{self, Asked, Cause, Mismatch, Visit};
+use crate::config::document::Document;
 use crate::config::raw_value::{RawMap, RawValue, Variant};
 use crate::config::value::{Map, Value};
 
@@ -61,6 +66,32 @@ impl Enums {
             self.add::<T>(defaults, [&path[..], &[key]].concat(), unchanged);
         }
     }
+}
+
+/// The paths of the enums that are another variant in `written` than in `before`.
+pub(super) fn other_variants<T: DeserializeOwned>(before: &Map, written: &Document, settings: &Settings) -> Vec<Path> {
+    let (defaults, wanted) = (settings.defaults.raw(), written.nested());
+    let visit = LazyCell::new(|| de::read_traced::<T>(&written.raw()).1);
+    let is_tag = |section: &[String], key: &String| {
+        // Where serde has buffered the map, only the defaults show the tag.
+        let default = section.iter().try_fold(&*defaults, |map, key| match map.entries.get(key) {
+            Some(RawValue::Map(below)) => Some(below),
+            _ => None,
+        });
+        default.and_then(|map| map.variant.as_ref()).is_some_and(|variant| variant.key == *key)
+            || visit.at(section).is_some_and(|map| is_read_as_tag(map, key))
+    };
+    let strings = difference(before, wanted).into_iter().filter(|change| matches!(change.value, Some(Value::Text(_))));
+    let tagged = strings.filter_map(|change| {
+        let (key, section) = change.path.split_last()?;
+        is_tag(section, key).then(|| section.to_vec())
+    });
+    let fields_at = |map: &Map, path: &Path| {
+        let section = path.iter().try_fold(map, |map, key| map.get(key)?.as_map());
+        section.map(|section| section.keys().cloned().collect::<Vec<_>>())
+    };
+    let untagged = settings.untagged.iter().filter(|path| fields_at(before, path) != fields_at(wanted, path));
+    tagged.chain(untagged.cloned()).collect()
 }
 
 fn is_read_as_tag(map: &Visit, key: &str) -> bool {

@@ -2,16 +2,21 @@
 //!
 //! The program's type does not say where a value came from, so this guesses. `set` and `unset` need not.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use super::kinds::has_field;
+use super::layers::foreign_changes::ForeignChanges;
 use super::setup::Settings;
 use super::shared_state::{ActiveConfig, WRITE};
 use super::upper_values::FormerValues;
-use crate::base::error::{Error, Result};
-use crate::config::change::{Change, difference};
-use crate::config::document::Document;
-use crate::config::edit::{Edit, find_with, leaf_edits, unconditional_leaf_edits, without_upper_layer_values};
+use crate::base::error::{Error, ErrorKind, Result};
+use crate::config::change::{Change, difference, set};
+use crate::config::declared_names::Names;
+use crate::config::edit::{
+    Edit, LeafEdit, READ_OR_SET, Written, find, find_with, leaf_edits, unconditional_leaf_edits,
+    without_upper_layer_values,
+};
 use crate::config::path::{KeyIndex, Path, value_at};
 use crate::config::raw_value::{RawMap, RawValue};
 use crate::config::value::{Map, Value};
@@ -23,34 +28,35 @@ pub(super) struct CurrentLayers {
     pub(super) refused_base: Option<Map>,
     /// The merged layers above the base.
     pub(super) upper: Map,
+    pub(super) foreign_changes: ForeignChanges,
 }
 
-/// The edit that makes `document` of `snapshot`. In an update, it is also a conflict if somebody else has stored the
-/// same new value, and a value that an overlay used to set counts as a change by the program.
+/// The edit that makes `written` of `snapshot`. In an update, it is also a conflict if somebody else has stored the
+/// same new value, but not if they have changed it before the snapshot.
 ///
 /// # Errors
 /// See [`Engine::write`](super::engine::Engine::write).
 pub(super) fn infer_edit<V>(
     settings: &Settings,
     snapshot: &ActiveConfig<V>,
-    document: &Document,
-    CurrentLayers { base, refused_base, upper }: CurrentLayers,
-    former_values: &mut FormerValues,
+    written: &Written,
+    CurrentLayers { base, refused_base, upper, foreign_changes }: CurrentLayers,
+    former_values: &FormerValues,
     is_update: bool,
 ) -> Result<Edit> {
-    let (wanted, names) = (&mut document.nested().clone(), &settings.names);
-    if !is_update {
-        let paths = former_values.replace_with_current(wanted, &snapshot.document, &upper, names)?;
-        if !paths.is_empty() {
-            tracing::warn!(name = settings.name, ?paths, "former values of an overlay are not stored");
-        }
-    }
-    let (changes, stored) = (difference(&snapshot.document, wanted), base.clone().unwrap_or_default());
+    let Written { document, in_other_variants, may_lack_fields } = written;
+    let (wanted, names, index) = (document.nested(), &settings.names, &KeyIndex::new());
+    let (mut changes, stored) = (difference(&snapshot.document, wanted), base.clone().unwrap_or_default());
+    let last_read_document = snapshot.base.as_ref().map(|base| Arc::new(base.to_plain_map()));
+    // An equal value that no layer sets was a default of the former variant.
+    let mut unchanged = equal_leaves(&snapshot.document, wanted, in_other_variants);
+    let set_by = || [&upper].into_iter().chain(last_read_document.as_deref());
+    unchanged.retain(|leaf| set_by().all(|layer| find(layer, &leaf.change.path, names).is_none()));
+    changes.extend(unchanged.iter().map(|leaf| leaf.change.clone()));
     check_no_long_integers(&document.raw(), &changes)?;
     let secrets_check = former_values.check_secrets(settings, &snapshot.document, &changes, &upper, &stored);
     let is_empty = |value: &Value| *value == Value::Null || value.as_map().is_some_and(Map::is_empty);
     let removes = |change: &Change| change.value.as_ref().is_none_or(is_empty);
-    let index = &KeyIndex::new();
     for Change { path, .. } in
         changes.iter().filter(|it| removes(it) && find_with(&upper, &it.path, names, index).is_some())
     {
@@ -61,9 +67,9 @@ pub(super) fn infer_edit<V>(
         );
     }
     let whole_document = without_upper_layer_values(wanted, &snapshot.document, &upper);
-    let whole_document =
+    let mut whole_document =
         settings.values_for_empty_base(whole_document, wanted, &snapshot.document, snapshot.base.as_deref());
-    let last_read_document = snapshot.base.as_ref().map(|base| Arc::new(base.to_plain_map()));
+    unchanged.iter().for_each(|leaf| set(&mut whole_document, &leaf.change.path, leaf.change.value.as_ref()));
     let mut changed = if last_read_document.is_some() {
         leaf_edits(&snapshot.document, wanted)
     } else {
@@ -80,6 +86,15 @@ pub(super) fn infer_edit<V>(
         changed.retain(|leaf| leaf.removed_path().is_none_or(|path| has_field(settings.defaults.nested(), path)));
         changed.iter_mut().for_each(|leaf| leaf.hide_unknown_fields(settings.defaults.nested(), index));
     }
+    if let Some(last_read) = &last_read_document {
+        if !is_update {
+            check_foreign_changes(&changed, &foreign_changes, last_read, refused_base.as_ref(), names)?;
+        }
+        if *may_lack_fields && !settings.strict {
+            check_unknown_values_stay(&changed, &stored, settings)?;
+        }
+        changed.extend(unchanged);
+    }
     let from_other_layers = settings.values_of_other_layers(&snapshot.merged, snapshot.base.as_deref());
     let edit = Edit {
         leaves: changed,
@@ -94,6 +109,57 @@ pub(super) fn infer_edit<V>(
     // The errors of the checks of lists say more.
     secrets_check.map_err(|secret| edit.changes(base.as_ref()).err().unwrap_or(secret))?;
     Ok(edit)
+}
+
+/// The leaves at or below `paths` that both documents have.
+fn equal_leaves(before: &Map, wanted: &Map, paths: &[Vec<String>]) -> Vec<LeafEdit> {
+    if paths.is_empty() {
+        return Vec::new();
+    }
+    let paths: BTreeSet<_> = paths.iter().map(Vec::as_slice).collect();
+    let is_selected = |Change { path, value }: &Change| {
+        (0..=path.len()).any(|length| paths.contains(&path[..length])) && value_at(before, path) == value.as_ref()
+    };
+    let leaves = leaf_edits(&Map::new(), wanted).into_iter();
+    leaves.filter(|leaf| is_selected(&leaf.change)).map(LeafEdit::unchanged).collect()
+}
+
+/// Conflict if a leaf may undo a change of somebody else. A value that the program has refused may be replaced: `read`
+/// fails until then, so the conflict would never end.
+fn check_foreign_changes(
+    leaves: &[LeafEdit],
+    foreign_changes: &ForeignChanges,
+    last_read: &Map,
+    refused: Option<&Map>,
+    names: &Names,
+) -> Result<()> {
+    let is_refused =
+        |path: &[String]| refused.is_some_and(|refused| find(refused, path, names) != find(last_read, path, names));
+    let mut paths = leaves.iter().filter(|leaf| !leaf.keeps_items()).map(|leaf| &leaf.change.path);
+    let Some(path) = paths.find(|path| foreign_changes.affects(path) && !is_refused(path)) else { return Ok(()) };
+    let why = format!("{:?} was changed by somebody else since the last read: {READ_OR_SET}", Path::of(path));
+    Err(Error::new(ErrorKind::Conflict, WRITE).with_detail(why))
+}
+
+/// Refuses the removal of a stored value for which the defaults have no field. It may belong to another program.
+fn check_unknown_values_stay(leaves: &[LeafEdit], stored: &Map, settings: &Settings) -> Result<()> {
+    let (defaults, index) = (settings.defaults.nested(), &KeyIndex::new());
+    for leaf in leaves {
+        let (lacking, removal) = match leaf.removed_path() {
+            Some(path) if !has_field(defaults, path) => ("the stored value", "`unset`"),
+            None if leaf.drops_unknown_fields(defaults, index) => ("a stored field of the items of", "`set`"),
+            _ => continue,
+        };
+        if find_with(stored, &leaf.change.path, &settings.names, index).is_some() {
+            let why = format!(
+                "it lacks {lacking} {:?}, which has no default and may belong to another program: remove it with \
+                 {removal}, or make the manager `strict` to keep such values",
+                Path::of(&leaf.change.path)
+            );
+            return Err(Error::invalid(WRITE, "document", why));
+        }
+    }
+    Ok(())
 }
 
 /// Refuses changes to integers of more than 64 bits. A `Change` lacks their original text, so they would be stored

@@ -7,11 +7,10 @@ use std::collections::{BTreeSet, VecDeque};
 use std::rc::Rc;
 
 use super::setup::Settings;
-use crate::base::error::{Error, ErrorKind, Result};
+use crate::base::error::{Error, Result};
 use crate::base::secrets::{contains_password, is_name_of_secrets, is_secret_name};
-use crate::config::change::{Change, set};
-use crate::config::declared_names::Names;
-use crate::config::edit::{OP as WRITE_OP, find};
+use crate::config::change::Change;
+use crate::config::edit::OP as WRITE_OP;
 use crate::config::json;
 use crate::config::letter_case::normalize_name;
 use crate::config::path::{Path, value_at};
@@ -28,8 +27,6 @@ pub(super) struct FormerValues(VecDeque<FormerValue>);
 struct FormerValue {
     path: Vec<String>,
     value: Value,
-    /// Whether a write has returned Conflict because of it.
-    is_reported: bool,
 }
 
 impl FormerValues {
@@ -38,39 +35,10 @@ impl FormerValues {
         for (path, value) in leaves_also_in(old, non_base_values) {
             if value_at(new, &path) != Some(value) {
                 self.0.retain(|other| other.path != path || other.value != *value);
-                self.0.push_back(FormerValue { path, value: value.clone(), is_reported: false });
+                self.0.push_back(FormerValue { path, value: value.clone() });
                 self.0.drain(..self.0.len().saturating_sub(MAX_FORMER_VALUES));
             }
         }
-    }
-
-    /// Replaces the former values in `edited`, the configuration that the program wants to save, by the current ones,
-    /// so that they are not stored. Returns their paths.
-    ///
-    /// # Errors
-    /// Conflict if no higher layer sets such a value any more. Only once, because the program may want to store it.
-    pub(super) fn replace_with_current(
-        &mut self,
-        edited: &mut Map,
-        current: &Map,
-        upper: &Map,
-        names: &Names,
-    ) -> Result<Vec<Path>> {
-        let (mut replaced, mut conflict) = (Vec::new(), None);
-        for FormerValue { path, value: former, is_reported } in &mut self.0 {
-            let now = find(current, path, names).map(|(_, now)| now);
-            let found = find(edited, path, names).filter(|(_, value)| *value == former && now != Some(former));
-            let Some((found_path, _)) = found else { continue };
-            if find(upper, path, names).is_some() {
-                set(edited, &found_path, now);
-                replaced.push(Path::of(found_path));
-            } else if !std::mem::replace(is_reported, true) {
-                conflict = Some(Path::of(found_path));
-            }
-        }
-        let Some(path) = conflict else { return Ok(replaced) };
-        let why = format!("{path:?} has a former value of an overlay or the environment: get the configuration again");
-        Err(Error::new(ErrorKind::Conflict, WRITE_OP).with_detail(why))
     }
 
     /// Refuses a write that stores a secret, for example by copying the map that contains it. The secrets are those
@@ -159,7 +127,7 @@ fn leaves(map: &Map) -> Vec<(Vec<String>, &Value)> {
     found
 }
 
-/// The leaves of `map` whose path `other` has too, in any spelling. [`find`] would search all of `other` for each.
+/// The leaves of `map` whose path `other` has too, in any spelling. A lookup would search all of `other` for each.
 fn leaves_also_in<'a>(map: &'a Map, other: &Map) -> Vec<(Vec<String>, &'a Value)> {
     let paths: BTreeSet<_> = leaves(other).into_iter().map(|(path, _)| normalize_name(&path.join("."))).collect();
     leaves(map).into_iter().filter(|(path, _)| paths.contains(&normalize_name(&path.join(".")))).collect()

@@ -4,7 +4,7 @@
 use std::sync::{Arc, Mutex, PoisonError};
 
 use gocore_etcd_core::bridge::{ForkGuarded, new_error};
-use gocore_etcd_core::config::engine::{Assignment, Candidate, Engine, Step};
+use gocore_etcd_core::config::engine::{Assignment, Candidate, Engine, Step, Written};
 use gocore_etcd_core::{ErrorKind, Result};
 use pyo3::IntoPyObjectExt;
 use pyo3::prelude::*;
@@ -66,6 +66,20 @@ impl ConfigCandidate {
         catch_errors(py, op, || {
             let candidate = self.0.get(op)?.candidate.lock().unwrap_or_else(PoisonError::into_inner);
             Ok(candidate.as_ref().and_then(Candidate::unmerged).cloned().map(Document))
+        })
+    }
+
+    /// See [`Candidate::with_merged_aliases`].
+    fn with_merged_aliases(
+        &self,
+        py: Python<'_>,
+        merged: &Document,
+        fields: Vec<(Vec<String>, Vec<String>)>,
+    ) -> PyResult<Option<Document>> {
+        let op = "config.candidate";
+        catch_errors(py, op, || {
+            let candidate = self.0.get(op)?.candidate.lock().unwrap_or_else(PoisonError::into_inner);
+            Ok(candidate.as_ref().and_then(|it| it.with_merged_aliases(&merged.0, &fields)).map(Document))
         })
     }
 
@@ -164,7 +178,7 @@ pub(crate) fn config_assign(
     catch_errors(py, op, || Ok(prepare_step(manager.0.get(op)?, Call::read(op, timeout_ns), assign)))
 }
 
-/// Starts to write `document`, which was made from `snapshot`.
+/// Starts to write `document`, which was made from `snapshot`. See [`Written`] for `in_other_variants`.
 #[pyfunction]
 pub(crate) fn config_write(
     py: Python<'_>,
@@ -172,10 +186,12 @@ pub(crate) fn config_write(
     timeout_ns: Option<i64>,
     document: &Document,
     snapshot: &ConfigSnapshot,
+    in_other_variants: Vec<Vec<String>>,
 ) -> PyResult<Operation> {
     let op = "config.write";
-    let (document, snapshot) = (document.0.clone(), snapshot.0.clone());
-    let write = |engine: Engine<Value>| async move { engine.write(&snapshot, document).await };
+    let written = Written { in_other_variants, ..document.0.clone().into() };
+    let snapshot = snapshot.0.clone();
+    let write = |engine: Engine<Value>| async move { engine.write(&snapshot, written).await };
     catch_errors(py, op, || Ok(prepare_step(manager.0.get(op)?, Call::read(op, timeout_ns), write)))
 }
 

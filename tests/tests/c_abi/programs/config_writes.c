@@ -75,6 +75,51 @@ static void test_overtaken(gocore_etcd_client *client,
     gocore_etcd_config_source_free(source);
 }
 
+/* The JSON of a struct lacks what other programs have stored. */
+static void test_unknown_values(gocore_etcd_client *client, int strict)
+{
+    static const char SECTION[] = "{\"hosts\":[{\"id\":1}],\"mailer\":{\"relay\":\"a\"},\"port\":1}";
+    static const char ITEM[] = "{\"hosts\":[{\"id\":1,\"weight\":5}],\"port\":1}";
+    static const char WRITTEN[] = "{\"hosts\":[{\"id\":1}],\"port\":2,\"users\":{}}";
+    gocore_etcd_config_manager_settings settings = GOCORE_ETCD_CONFIG_MANAGER_SETTINGS_INIT;
+    gocore_etcd_config_source *source = open_source(client, "shop");
+    gocore_etcd_config_manager *manager;
+
+    settings.source = source;
+    settings.defaults = "{\"hosts\":[{\"id\":0}],\"port\":80,\"users\":{}}";
+    settings.strict = strict;
+    EXPECT(OK, gocore_etcd_config_manager_new(&settings, NULL, NULL, NULL, &manager, &err));
+
+    save(source, SECTION);
+    EXPECT(OK, gocore_etcd_config_manager_read(manager, 0, &err));
+    if (strict) {
+        EXPECT(OK, gocore_etcd_config_manager_write(manager, WRITTEN, 0, &err));
+        check_document(source, "{\"hosts\":[{\"id\":1}],\"mailer\":{\"relay\":\"a\"},\"port\":2}");
+    } else {
+        EXPECT(INVALID_ARGUMENT, gocore_etcd_config_manager_write(manager, WRITTEN, 0, &err));
+        check_document(source, SECTION);
+    }
+
+    save(source, ITEM);
+    EXPECT(OK, gocore_etcd_config_manager_read(manager, 0, &err));
+    if (strict) {
+        EXPECT(OK, gocore_etcd_config_manager_write(manager, WRITTEN, 0, &err));
+        check_document(source, "{\"hosts\":[{\"id\":1,\"weight\":5}],\"port\":2}");
+    } else {
+        EXPECT(INVALID_ARGUMENT, gocore_etcd_config_manager_write(manager, WRITTEN, 0, &err));
+        check_document(source, ITEM);
+    }
+
+    /* A map whose default is empty has a field for each entry. */
+    save(source, "{\"hosts\":[{\"id\":1}],\"port\":1,\"users\":{\"ann\":1}}");
+    EXPECT(OK, gocore_etcd_config_manager_read(manager, 0, &err));
+    EXPECT(OK, gocore_etcd_config_manager_write(manager, WRITTEN, 0, &err));
+    check_document(source, WRITTEN);
+
+    gocore_etcd_config_manager_free(manager);
+    gocore_etcd_config_source_free(source);
+}
+
 int main(int argc, char **argv)
 {
     gocore_etcd_client *client;
@@ -82,6 +127,8 @@ int main(int argc, char **argv)
     client = connect_to(argv);
     test_overtaken(client, by_update);
     test_overtaken(client, by_write);
+    test_unknown_values(client, 0);
+    test_unknown_values(client, 1);
     close_and_free(client);
     return 0;
 }
