@@ -119,7 +119,6 @@ static void print_settings(gocore_etcd_client *client, FILE *out)
     const gocore_etcd_config_source *overlays[] = {etcd};
     settings.name = "billing";
     settings.defaults = "{\"port\": 8080}";
-    settings.strict = 1; /* refuses a value of another kind than its default */
     settings.overlays = overlays;
     settings.overlays_len = 1;
     if (status == GOCORE_ETCD_STATUS_OK)

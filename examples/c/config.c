@@ -104,7 +104,6 @@ static int run(gocore_etcd_client *client)
     settings.overlays = overlays;
     settings.overlays_len = 1;
     settings.defaults = "{\"host\": \"localhost\", \"port\": 8080, \"end\": false}";
-    settings.strict = 1; /* refuses values of another kind than their default */
     settings.report = 1; /* for `gocore-etcd config status billing` */
     status = gocore_etcd_config_source_set_optional(overlay, 1, &err); /* the program also starts without it */
     if (status == GOCORE_ETCD_STATUS_OK)

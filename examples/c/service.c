@@ -154,7 +154,6 @@ int main(int argc, char **argv)
     setup.name = "billing";
     setup.defaults = "{\"etcd\": \"127.0.0.1:2379\", \"server\": {\"port\": 8080}, \"check\": \"5s\"}";
     setup.environment = 1;
-    setup.strict = 1; /* a value must have the type of its default */
     status = gocore_etcd_config_manager_new(&setup, /* validator */ NULL, /* user_data */ NULL, /* user_free */ NULL,
                                             &manager, &err);
     if (status != GOCORE_ETCD_STATUS_OK)

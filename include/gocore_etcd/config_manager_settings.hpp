@@ -35,7 +35,7 @@ struct ConfigManagerSettings {
     /// Errors quote the reason, so keep secrets out of it. It may run on several threads at once.
     /// ConfigSnapshot::received has typed getters for its values. See gocore_etcd_config_validate_callback.
     std::function<std::string(std::string_view json)> validate = {};
-    /// Whether the defaults act as a schema, so that a value of another type, such as "80a" for 80, is refused.
+    /// Whether the defaults act as a schema, as `strict` of gocore_etcd_config_manager_settings describes.
     bool strict = false;
     /// Whether the program starts with the configuration that it has accepted last, if the first read refuses the one
     /// in etcd. That needs a client with a cache_dir.

@@ -230,11 +230,8 @@ async fn set_protects_a_malformed_value_as_any_other_and_keeps_its_map_keys() {
         shell.client.kv().put(shell.client.key(["config", "app", path]), value).await.unwrap();
     }
     let set = async |path, value| shell.run(&["config", "set", "app", path, value]).await;
-    for (path, value, why) in [("db", "{user: u}", "db.password would be lost"), ("maxConns", "2", "max_conns exists")]
-    {
-        let refused = set(path, value).await;
-        assert!(refused.code == 64 && refused.err.contains(why), "{refused:?}");
-    }
+    let refused = set("db", "{user: u}").await;
+    assert!(refused.code == 64 && refused.err.contains("db.password would be lost"), "{refused:?}");
     assert_success(&set("log.org.app", "error").await);
     assert_success(&set("db", "{user: u, password: p}").await);
     assert_eq!(shell.run(&["config", "get", "app"]).await.code, 65, "the last malformed value has stayed");
@@ -281,8 +278,7 @@ async fn a_command_that_would_lose_values_is_refused_or_warns() {
     let shell = Shell::open().await;
     let run = async |arguments: &[&str]| shell.run(&[&["config"], arguments].concat()).await;
     assert_success(&run(&["set", "config", "db", "{host: a, password: b, maxConns: 1}"]).await);
-    for mistake in [&["delete", ""][..], &["set", "config", "db", "{host: z}"], &["set", "config", "db.max_conns", "2"]]
-    {
+    for mistake in [&["delete", ""][..], &["set", "config", "db", "{host: z}"]] {
         assert_eq!(run(mistake).await.code, 64, "{mistake:?}");
     }
     assert_success(&run(&["set", "config/eu", "port", "1", "--allow-nested-name"]).await);

@@ -36,6 +36,8 @@ thread_local! {
 pub(crate) enum Matching {
     /// Case does not matter, as for the keys of a document in etcd.
     Case,
+    /// A key may also be the name as Go stores it, without any `_` and `-`, unless its map has the name as it is written.
+    Joined,
     /// `_` and `-` may also be exchanged or left out, but not moved: `tls_1_3` is `tls13`, and `ip-1-12` is not `ip-11-2`.
     /// For a name that may be a field or data.
     Words,
@@ -53,7 +55,11 @@ impl Matching {
         name.chars().filter(move |c| self == Self::Case || !matches!(c, '_' | '-')).map(lower_char)
     }
 
+    /// The order matters only for [`Matching::Joined`], where `one` is the key.
     pub(crate) fn same(self, one: &str, other: &str) -> bool {
+        if self == Self::Joined {
+            return Self::Case.same(one, other) || Self::Case.letters(one).eq(Self::Loose.letters(other));
+        }
         let has_same_words = || {
             let (one, other) = (self.separator_positions(one), self.separator_positions(other));
             one.is_subset(&other) || other.is_subset(&one)
@@ -73,16 +79,11 @@ impl Matching {
 
 /// Chooses the [`Matching`] for each name of a path.
 pub(crate) trait NameRule: Copy {
-    /// Whether it knows which names the program takes for the same.
-    const KNOWS_PROGRAM: bool;
-
     /// The matching for `name`, to which the names `above` lead. None of them contains a dot.
     fn matching(self, above: &[&str], name: &str) -> Matching;
 }
 
 impl NameRule for Matching {
-    const KNOWS_PROGRAM: bool = false;
-
     fn matching(self, _: &[&str], _: &str) -> Matching {
         self
     }

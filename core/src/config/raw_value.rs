@@ -63,8 +63,10 @@ pub struct RawMap {
     pub(crate) is_from_etcd: bool,
     /// In such a document, the values of which a part is not read.
     pub(crate) partly_read: Option<Arc<Vec<PartlyRead>>>,
-    /// Set if the map has taken the place of a lower layer's string or list that was not empty.
-    pub(crate) replaces: Option<ValueKind>,
+    /// Set if the map has taken the place of a lower layer's value that was neither null nor empty.
+    pub(crate) replaces: Option<Replaced>,
+    /// The first map in this one that the merge has moved to a name that nobody has written.
+    pub(crate) moved: Option<Box<Move>>,
     /// For a map that is one variant of a union.
     pub(crate) variant: Option<Variant>,
 }
@@ -76,6 +78,23 @@ pub(crate) struct PartlyRead {
     pub(crate) path: String,
     /// The key in etcd, and what is wrong where.
     pub(crate) why: String,
+}
+
+/// A value of a lower layer whose place a map has taken.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub(crate) struct Replaced {
+    pub(crate) kind: ValueKind,
+    /// Whether the map is from etcd.
+    pub(crate) is_by_etcd: bool,
+}
+
+/// What the merge has done to the map that a layer has under this key.
+#[derive(Clone, Debug, PartialEq)]
+pub(crate) enum Move {
+    /// `django.request` has become a section of `django`.
+    Split(String),
+    /// The values of `blog` have become entries such as `blog.port`, beside `blog.internal`.
+    Dissolved(String),
 }
 
 /// The variant of a union type that a map of the defaults has. Other variants have another value in one entry, the tag.

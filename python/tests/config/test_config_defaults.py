@@ -27,21 +27,21 @@ def make_manager(make_manager):
 
 
 def test_a_loaded_document_is_saved_as_it_was_written_also_after_a_copy(client, config_dir):
-    config_dir.write("{version: 1.10, zip: 01234, country: NO, key: !secret a}")
+    config_dir.write("{version: 1.10, zip: 01234, country: NO, key: !secret [a]}")
     document = pickle.loads(pickle.dumps(copy.deepcopy(FileSource(config_dir.path, "app").load())))
     assert ["tag" in warning for warning in document.warnings] == [True]
     source = client.config_source("app")
     source.save(document)
-    expected = {"version": "1.10", "zip": "01234", "country": "NO", "key": "a"}
-    assert config.Manager("app", dict.fromkeys(expected, ""), source=source).read() == expected
+    expected = {"version": "1.10", "zip": "01234", "country": "NO"}
+    assert config.Manager("app", dict.fromkeys(expected, ""), source=source).read() == {**expected, "key": ["a"]}
 
 
-def test_a_value_of_another_kind_than_its_default_is_logged_or_refused(make_manager, config_dir, caplog, until):
+def test_a_value_of_another_kind_than_its_default_is_converted_or_refused(make_manager, config_dir):
+    config_dir.write("{port: '81', debug: 'false'}")
+    assert make_manager({"port": 80, "debug": True}).read() == {"port": 81, "debug": False}
     config_dir.write("port: 80a")
-    assert make_manager({"port": 80}).read() == {"port": "80a"}
-    until(lambda: "port: expected a number, found a string" in caplog.text)
-    with pytest.raises(MalformedError, match="port: expected a number"):
-        make_manager({"port": 80}, strict=True).read()
+    with pytest.raises(MalformedError, match="port: expected a number, found a string"):
+        make_manager({"port": 80}).read()
     config_dir.write("port: {a: 1}")
     with pytest.raises(MalformedError, match="found a map"):
         make_manager({"port": 80}).read()

@@ -21,7 +21,7 @@ with contextlib.suppress(EtcdError):
         ("list[int] | dict[str, int]", "Settings()", {"accepted"}),
         ("typing.Any", "Settings()", {"accepted"}),
         ("list[int]", "Settings()", {"warned"}),
-        ("None", "dict(ports=[80])", {"accepted", "warned"}),
+        ("None", "dict(ports=[80])", {"warned"}),
     ],
 )
 def test_only_a_field_that_takes_the_map_gets_it_without_a_warning(script, tmp_path, annotation, defaults, expected):

@@ -5,7 +5,7 @@ from typing import Any
 
 import pytest
 
-from gocore_etcd import NotFoundError, config
+from gocore_etcd import MalformedError, NotFoundError, config
 
 pytest.importorskip("pydantic")
 import pydantic
@@ -64,3 +64,25 @@ def test_fields_that_the_defaults_lack_match_in_any_spelling(source, cls):
     for section in ("hosts.a", "hosts.b.org", "main-host"):
         read = manager.set(f"{section}.sparehosts[0].tls13", 3)
     assert [*read.hosts.values(), read.main_host] == [Host(2, [Host(3)])] * 3
+
+
+def test_a_key_in_the_default_of_a_dict_field_is_data(source):
+    source.save({"weights": {"us-east1": 2}})
+    manager = config.Manager("app", Balancer(weights={"us-east-1": 1}), source=source)
+    assert manager.read().weights == {"us-east-1": 1, "us-east1": 2}
+    assert manager.set("weights.us_east_1", 3).weights == {"us-east-1": 1, "us-east1": 2, "us_east_1": 3}
+
+
+def test_a_longer_name_in_etcd_does_not_replace_an_entry_of_the_default(client):
+    source = client.config_source("app")
+    source.save({"weights": {"example": {"com": 9}}})
+    with pytest.raises(MalformedError, match=r'weights\."example\.com"'):
+        config.Manager("app", Balancer(weights={"example": 5}), source=source).read()
+
+
+def test_a_name_with_a_dot_is_not_moved_into_an_entry_of_any_type(source):
+    source.save({"weights": {"django.request": {"level": 2}}})
+    with pytest.raises(MalformedError, match="would become a section"):
+        config.Manager("app", Model(weights={"django": {"level": 1}}), source=source).read()
+    both = Model(weights={"django": {"level": 1}, "django.request": {}})
+    assert config.Manager("app", both, source=source).read().weights["django.request"] == {"level": 2}

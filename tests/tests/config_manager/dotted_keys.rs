@@ -78,7 +78,6 @@ async fn a_write_of_a_section_refuses_to_remove_a_map_that_may_be_an_entry_of_it
     assert_eq!(directory.read(), before);
 
     // What the error advises.
-    manager.set("loggers.django.level", "WARNING").await.expect("a single value");
     let knows_both = open(json!({"django": {"level": ""}, "django.request": {"level": ""}}));
     knows_both.set("loggers.django", json!({"level": "DEBUG"})).await.expect("it is an entry of its own");
     assert_eq!(directory.read(), before.replace("INFO", "DEBUG"));

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use gocore_etcd_core::ErrorKind;
 use gocore_etcd_core::config::{Document, FileSource, Manager};
+use gocore_etcd_tests::Log;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
@@ -64,9 +65,19 @@ async fn set_unset_and_overlays_keep_entries_apart_that_differ_in_their_separato
     for (one, other) in [("ip-10-0-1-12", "ip-10-0-11-2"), ("node-1", "node1"), ("a_b", "a-b")] {
         keeps_entries_apart(Balancer::default(), one, other).await;
         keeps_entries_apart(json!({"weights": {}}), one, other).await;
+        let with_default_entry = Balancer { weights: [(one.to_owned(), 9)].into(), ..Balancer::default() };
+        keeps_entries_apart(with_default_entry, one, other).await;
     }
-    let with_default_entry = Balancer { weights: [("ip-1-12".to_owned(), 9)].into(), ..Balancer::default() };
-    keeps_entries_apart(with_default_entry, "ip-1-12", "ip-11-2").await;
+}
+
+#[tokio::test]
+async fn an_entry_beside_a_similar_one_of_the_default_gets_a_warning() {
+    let log = Log::capture("gocore_etcd_core=warn");
+    let defaults = Balancer { weights: [("new_checkout".to_owned(), 1)].into(), ..Balancer::default() };
+    let (base, overlay) = (Directory::with("weights: {new-checkout: 2}"), Directory::empty());
+    let read = manager(defaults, &base, &overlay).read().await.expect("read");
+    assert_eq!(json!(read.weights), json!({"new_checkout": 1, "new-checkout": 2}));
+    assert_eq!(log.lines(&["WARN", "weights.new-checkout", "weights.new_checkout"]).len(), 1, "{}", log.text());
 }
 
 #[tokio::test]

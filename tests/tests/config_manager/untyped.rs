@@ -1,4 +1,4 @@
-//! Configuration managers whose defaults are JSON. A strict one refuses values of another kind than their default.
+//! Configuration managers whose defaults are JSON. A value has the kind of its default.
 
 use gocore_etcd_core::ErrorKind;
 use gocore_etcd_core::config::Manager;
@@ -13,17 +13,18 @@ fn manager(directory: &Directory, strict: bool) -> Manager<Value> {
 }
 
 #[tokio::test]
-async fn a_map_for_a_number_is_refused_during_a_watch_and_other_kinds_only_if_strict() {
+async fn a_value_of_another_kind_is_converted_or_refused_also_during_a_watch() {
     let directory = Directory::with("port: 80 or so\ntag: 1.10\n");
-    let refused = manager(&directory, true).read().await.unwrap_err();
+    let refused = manager(&directory, false).read().await.unwrap_err();
     assert!(refused.kind() == ErrorKind::Malformed && !refused.to_string().contains("80 or so"), "{refused}");
+    directory.write("port: '81'\ntag: 1.10\n");
     let (manager, (send, mut errors)) = (manager(&directory, false), mpsc::unbounded_channel());
     manager.on_error(move |error| drop(send.send(error.to_string())));
     manager.start_watch().await.unwrap();
-    directory.write("port: {a: 1}\n");
+    directory.write("port: 80a\n");
     let error = timeout(WAIT_TIMEOUT, errors.recv()).await.unwrap().unwrap();
-    assert!(error.contains("port: expected a number, found a map"), "{error}");
-    assert_eq!(*manager.get(), json!({"port": "80 or so", "tag": "1.10", "labels": {}}));
+    assert!(error.contains("port: expected a number, found a string"), "{error}");
+    assert_eq!(*manager.get(), json!({"port": 81, "tag": "1.10", "labels": {}}));
     assert!(manager.last_error().is_some());
 }
 
@@ -35,6 +36,6 @@ async fn a_strict_update_keeps_values_without_a_default_and_stores_none_of_anoth
         manager.update(|_| json!({"port": 81, "tag": "", "labels": {}})).await.unwrap();
         assert_eq!(directory.read(), expected);
         let wrong = manager.write(json!({"port": "x", "tag": "", "labels": {}})).await;
-        assert_eq!(wrong.err().map(|error| error.kind()), strict.then_some(ErrorKind::InvalidArgument));
+        assert_eq!(wrong.err().map(|error| error.kind()), Some(ErrorKind::InvalidArgument));
     }
 }

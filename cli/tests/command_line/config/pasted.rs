@@ -150,6 +150,18 @@ async fn unset_names_the_outermost_map_that_it_has_emptied_with_the_command_that
 }
 
 #[tokio::test]
+async fn set_warns_if_it_creates_a_name_beside_a_similar_one() {
+    let shell = Shell::open().await;
+    shell.config(&["set", "shop", "regions.us-east1.port", "1"], 0).await;
+    let said = shell.config(&["set", "shop", "regions.us-east-1.port", "2"], 0).await.err;
+    assert!(said.contains("regions.us-east1 exists beside regions.us-east-1"), "{said}");
+    assert_eq!(shell.config(&["set", "shop", "regions.us-east-1.port", "3"], 0).await.err, "");
+    paste(&shell, between(&said, "run `", "`, and then")).await;
+    let stored = shell.config(&["get", "shop", "--json"], 0).await.json();
+    assert_eq!(stored, json!({"regions": {"us-east1": {"port": 1}}}));
+}
+
+#[tokio::test]
 async fn set_warns_if_it_creates_a_map_whose_key_looks_like_an_index() {
     let shell = Shell::open().await;
     shell.config(&["set", "shop", "hosts", "[a]"], 0).await;

@@ -94,6 +94,17 @@ impl Saved {
         })
     }
 
+    /// If setting `path` has created a name that differs from another one only in `_` and `-`: the paths of both.
+    pub fn created_similar_name(&self, path: &str) -> Option<(String, String)> {
+        let [before, after] = [self.before.as_ref()?, &self.after].map(|state| state.readable_document("").raw());
+        let (keys, _) = Path::parse_for(path, &after.entries, Matching::Case).find(&after.entries, Matching::Case)?;
+        let new = (1..=keys.len()).map(|length| &keys[..length]).find(|it| value_at(&before.entries, it).is_none())?;
+        let (name, above) = new.split_last()?;
+        let siblings = if above.is_empty() { &before.entries } else { value_at(&before.entries, above)?.entries()? };
+        let similar = siblings.keys().find(|key| Matching::Words.same(key, name))?;
+        Some((Path::of(new).to_string(), Path::of(above.iter().chain([similar])).to_string()))
+    }
+
     /// False if the same bytes were stored before.
     pub fn has_changed(&self) -> bool {
         self.before.as_ref().is_none_or(|before| encode(&before.leaves) != encode(&self.after.leaves))

@@ -173,7 +173,7 @@ impl<T: DeserializeOwned + Send + Sync + 'static, State> Manager<T, State> {
 
     /// Sets whether the defaults act as a schema, if `T` is a generic map such as `serde_json::Value`. Default: false.
     ///
-    /// Then a value of a different type than its default, such as `port: 80a`, is refused instead of logged, and
+    /// A value always has the kind of its default. If strict, `null` and a fraction for an integer are refused too, and
     /// [`write`](Manager::write) and [`update`](Manager::update) keep stored values that the defaults have no field for. For
     /// any other `T`, this has no effect.
     ///

@@ -14,14 +14,15 @@ use crate::config::value_kind::ValueKind;
 #[derive(Debug, Default, PartialEq)]
 pub(super) struct Mismatches {
     pub(super) refused: Vec<String>,
-    pub(super) tolerated: Vec<String>,
+    /// Blanks in place of a string. They are null, because `password:` is an ordinary line.
+    pub(super) blank_strings: Vec<String>,
 }
 
 /// How many values a message names.
 const MAX_LISTED_MISMATCHES: usize = 10;
 
 impl Mismatches {
-    /// With `strict`, all are refused. Otherwise only a map in place of a string or a number is.
+    /// `strict` also refuses null, and a fraction in place of an integer.
     pub(super) fn of(document: &RawMap, defaults: &Map, strict: bool) -> Self {
         let mut found = Self::default();
         found.add_entries("", document, defaults, strict, &KeyIndex::new());
@@ -40,7 +41,6 @@ impl Mismatches {
     }
 
     fn add<'a>(&mut self, path: &str, value: &RawValue, default: &'a Value, strict: bool, index: &KeyIndex<'a>) {
-        let is_float = matches!(value, RawValue::Scalar { value: Value::Float(_), .. });
         let expected = match (value, default) {
             (_, Value::Null) => return,
             (RawValue::Map(map), Value::Map(defaults)) if !map.is_overridden_by_null => {
@@ -60,54 +60,77 @@ impl Mismatches {
             _ => RawValue::from(default).kind(),
         };
         let found = value.kind();
-        let lacks_integer = strict && is_float && matches!(default, Value::Int(_) | Value::Uint(_));
-        if found != expected || lacks_integer {
-            let is_refused =
-                strict || (found == ValueKind::Map && matches!(expected, ValueKind::String | ValueKind::Number));
-            let list = if is_refused { &mut self.refused } else { &mut self.tolerated };
-            if list.len() < MAX_LISTED_MISMATCHES {
-                let expected = if lacks_integer { "an integer".to_owned() } else { expected.to_string() };
-                list.push(format!("{path}: expected {expected}, found {found}"));
+        let is_float = matches!(value, RawValue::Scalar { value: Value::Float(_), .. });
+        let wants_integer = matches!(default, Value::Int(_) | Value::Uint(_));
+        let mismatch = |advice: &str| format!("{path}: expected {expected}, found {found}{advice}");
+        let (list, why) = match (expected, found) {
+            _ if wants_integer && value.is_long_integer() => {
+                (&mut self.refused, format!("{path}: integers have 64 bits"))
             }
+            _ if wants_integer && is_float && strict => {
+                (&mut self.refused, format!("{path}: expected an integer, found {found}"))
+            }
+            _ if expected == found => return,
+            _ if strict => (&mut self.refused, mismatch("")),
+            (_, ValueKind::Null) if !value.is_omitted() => return,
+            (ValueKind::String, ValueKind::Null) => (&mut self.blank_strings, mismatch("")),
+            (_, ValueKind::Null) => (&mut self.refused, mismatch(" (write a value or null, or remove the key)")),
+            (ValueKind::Map, ValueKind::Boolean) => (&mut self.refused, mismatch(" (null switches a section off)")),
+            _ => (&mut self.refused, mismatch(" (only a default of null takes any kind)")),
+        };
+        if list.len() < MAX_LISTED_MISMATCHES {
+            list.push(why);
         }
     }
 }
 
 /// Converts values to the kind of their default where a field of that type would accept them, such as `"80"` for `80`.
-/// Keys get the spelling of the defaults.
-pub(super) fn convert_to_default_kinds<'a>(map: &mut RawMap, defaults: &'a Map, index: &KeyIndex<'a>) {
+/// With `strict`, numbers become integers or floats as their default is, and keys get the spelling of the defaults.
+pub(super) fn convert_to_default_kinds<'a>(map: &mut RawMap, defaults: &'a Map, strict: bool, index: &KeyIndex<'a>) {
     for (field, key) in map.keys_for_fields(defaults, index) {
         if let Some(mut value) = map.entries.remove(&key) {
-            convert_value(&mut value, &defaults[field], index);
-            map.entries.insert(field.clone(), value);
+            convert_value(&mut value, &defaults[field], strict, index);
+            map.entries.insert(if strict { field.clone() } else { key }, value);
         }
     }
 }
 
-fn convert_value<'a>(value: &mut RawValue, default: &'a Value, index: &KeyIndex<'a>) {
+fn convert_value<'a>(value: &mut RawValue, default: &'a Value, strict: bool, index: &KeyIndex<'a>) {
+    let is_empty_list = strict || value.is_omitted();
     match (&mut *value, default) {
-        (RawValue::Map(map), Value::Map(defaults)) => convert_to_default_kinds(map, defaults, index),
+        (RawValue::Map(map), Value::Map(defaults)) => convert_to_default_kinds(map, defaults, strict, index),
         (RawValue::List(items), Value::List(defaults)) => {
             let default = default_for_any_item(defaults).unwrap_or_default();
             let index = &KeyIndex::new();
-            items.iter_mut().for_each(|item| convert_value(item, &default, index));
+            items.iter_mut().for_each(|item| convert_value(item, &default, strict, index));
         }
-        (RawValue::Scalar { value: Value::Null, .. }, Value::List(_)) => *value = RawValue::List(Vec::new()),
-        _ => {
-            let node = Node::from(&*value);
-            let converted = match default {
-                Value::Bool(_) => bool::deserialize(node).map(Value::from),
-                Value::Int(_) | Value::Uint(_) => {
-                    i64::deserialize(node).map(Value::from).or_else(|_| u64::deserialize(node).map(Value::from))
-                }
-                Value::Float(_) => f64::deserialize(node).map(Value::from),
-                Value::Text(_) => String::deserialize(node).map(Value::from),
-                Value::Null | Value::List(_) | Value::Map(_) => return,
-            };
-            if let Ok(converted) = converted {
+        (RawValue::Scalar { value: Value::Null, .. }, Value::List(_)) if is_empty_list => {
+            *value = RawValue::List(Vec::new());
+        }
+        (_, Value::Null | Value::List(_) | Value::Map(_)) => {}
+        (value, _) if !strict && value.kind() == RawValue::from(default).kind() => {}
+        (value, _) => {
+            if let Some(converted) = converted_scalar(value, default) {
                 *value = (&converted).into();
             }
         }
+    }
+}
+
+fn converted_scalar(value: &RawValue, default: &Value) -> Option<Value> {
+    let node = Node::from(value);
+    match (value, default) {
+        (RawValue::Scalar { value: Value::Int(number @ (0 | 1)), .. }, Value::Bool(_)) => Some((*number == 1).into()),
+        (_, Value::Bool(_)) => bool::deserialize(node).ok().map(Value::from),
+        (_, Value::Int(_) | Value::Uint(_)) => {
+            let integer = i64::deserialize(node).map(Value::from).or_else(|_| u64::deserialize(node).map(Value::from));
+            // Without a point, it would be an integer that gets rounded, or a word such as `infinity`.
+            let fraction = || value.as_str().filter(|text| text.contains('.'))?.parse::<f64>().ok();
+            integer.ok().or_else(|| fraction().map(Value::from))
+        }
+        (_, Value::Float(_)) => f64::deserialize(node).ok().map(Value::from),
+        (_, Value::Text(_)) => String::deserialize(node).ok().map(Value::from),
+        (_, Value::Null | Value::List(_) | Value::Map(_)) => None,
     }
 }
 

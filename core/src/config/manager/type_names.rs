@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 use serde::de::DeserializeOwned;
 
 use crate::config::de::{self, Asked};
-use crate::config::declared_names::TypeRule;
-use crate::config::letter_case::{Matching, normalize_name, resolve};
+use crate::config::declared_names::{Role, TypeRule};
+use crate::config::letter_case::{normalize_name, resolve};
 use crate::config::raw_value::{RawMap, RawValue};
 
 /// One type in the description of a class. It refers to other types by their index; the class itself is the first.
@@ -40,20 +40,22 @@ pub(super) fn of_shapes(shapes: Vec<Shape>) -> TypeRule {
     let shapes: Vec<_> = shapes.into_iter().map(|shape| (FieldIndex::of(&shape), shape)).collect();
     Box::new(move |above, name| {
         let Some((mut fields, mut shape)) = shapes.first().map(|(fields, shape)| (fields, shape)) else {
-            return Matching::Words;
+            return Role::Unknown;
         };
         for key in above {
             match fields.type_of(key).or(shape.elements).and_then(|index| shapes.get(index)) {
                 Some(below) => (fields, shape) = (&below.0, &below.1),
-                None if shape.fields.is_empty() && !shape.is_opaque => return Matching::Case,
+                None if shape.fields.is_empty() && !shape.is_opaque => return Role::Free,
                 // It may be the rest of a key with dots, such as `example.com`.
-                None => return Matching::Words,
+                None => return Role::Unknown,
             }
         }
         match fields.type_of(name) {
-            Some(_) => Matching::Loose,
-            None if shape.is_opaque => Matching::Words,
-            None => Matching::Case,
+            Some(_) => Role::Field,
+            None if shape.is_opaque => Role::Unknown,
+            None if shape.elements.is_some() => Role::Entry,
+            None if shape.fields.is_empty() => Role::Free,
+            None => Role::Unused,
         }
     })
 }
@@ -66,7 +68,7 @@ pub(super) fn of_rust_type<T: DeserializeOwned + 'static>() -> TypeRule {
 /// The key of an entry; None for an item of a list.
 type Step<'a> = Option<&'a str>;
 
-fn ask_rust_type(asked_at: fn(&[Step<'_>]) -> Asked, above: &[&str], name: &str) -> Matching {
+fn ask_rust_type(asked_at: fn(&[Step<'_>]) -> Asked, above: &[&str], name: &str) -> Role {
     let (mut steps, mut asked) = (Vec::new(), asked_at(&[]));
     for key in above {
         if !matches!(asked, Asked::List | Asked::Map | Asked::Struct(..) | Asked::Enum(..)) {
@@ -78,16 +80,17 @@ fn ask_rust_type(asked_at: fn(&[Step<'_>]) -> Asked, above: &[&str], name: &str)
     let asked_for = |key| asked_at(&[&steps[..], &[Some(key)]].concat());
     match asked {
         Asked::Struct(_, names) | Asked::Enum(_, names) if resolve(name, names.iter(), |name| name).is_some() => {
-            Matching::Loose
+            Role::Field
         }
-        Asked::Struct(..) | Asked::Enum(..) | Asked::List | Asked::Scalar | Asked::Identifier => Matching::Case,
+        Asked::Struct(..) => Role::Unused,
+        Asked::Enum(..) | Asked::List | Asked::Scalar | Asked::Identifier => Role::Entry,
         // A structure with a `flatten` is a map too: it asks for the types of its own fields, and buffers all others.
         Asked::Map => match asked_for("no field") {
-            other if other != asked_for(name) => Matching::Loose,
-            Asked::Any | Asked::Nothing | Asked::Ignored => Matching::Words,
-            _ => Matching::Case,
+            other if other != asked_for(name) => Role::Field,
+            Asked::Any | Asked::Nothing | Asked::Ignored => Role::Unknown,
+            _ => Role::Entry,
         },
-        Asked::Any | Asked::Nothing | Asked::Ignored => Matching::Words,
+        Asked::Any | Asked::Nothing | Asked::Ignored => Role::Unknown,
     }
 }
 

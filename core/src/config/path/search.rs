@@ -136,7 +136,18 @@ fn follow_map<'a, N: Node>(
         }
     }
     exact.sort_by_key(|(_, count)| (!is_between_steps(&words[*count..]), Reverse(*count)));
-    let candidates = std::iter::once_with(|| key_index.candidates(map, names().map(|name| name.text)));
+    let candidates = std::iter::once_with(|| {
+        let mut candidates = key_index.candidates(map, names().map(|name| name.text));
+        if let Some(word) = words.first().filter(|word| word.matching == Matching::Joined) {
+            let is_as_written = |(key, _): &(&String, &N)| {
+                key.split('.').next().is_some_and(|first| Matching::Case.same(first, word.text))
+            };
+            if candidates.iter().any(is_as_written) {
+                candidates.retain(is_as_written);
+            }
+        }
+        candidates
+    });
     let similar = candidates.flatten().filter(|(key, _)| {
         let mut names = names();
         let is_same = key.split('.').all(|part| names.next().is_some_and(|name| name.matching.same(part, name.text)));

@@ -49,7 +49,7 @@ def _shape(kinds: Kinds, index_of: Callable[[Kinds], int]) -> Shape:
             for path in (path for path in field.alias_paths if len(path) > 1):
                 named.setdefault(path[0], []).append(_UNKNOWN)
         if is_map(kind):
-            elements += arguments[1:]
+            elements += arguments[1:] or [Any]
             for name in (name for key in unwrap_types(arguments[:1]) for name in _choices(key)):
                 named.setdefault(name, []).extend(arguments[1:])
         elif isinstance(base, type) and issubclass(base, Collection):

@@ -62,7 +62,7 @@ static void values_are_read_by_path_and_type()
 {
     const auto settings = etcd::ConfigSnapshot::parse(R"({"server": {"max_conns": 70000, "timeout": "1m30s"},
         "ratio": 0.5, "debug": true, "port": "80", "none": null, "org.app": {"hosts": ["a", "b"]}, "low": -1})");
-    CHECK(settings.get<int>("Server.MaxConns") == 70000 && settings.get<uint16_t>("port") == 80);
+    CHECK(settings.get<int>("Server.Max_Conns") == 70000 && settings.get<uint16_t>("port") == 80);
     CHECK(settings.get<float>("ratio") == 0.5f && settings.get<double>("low") == -1 && settings.get<bool>("debug"));
     CHECK(settings.get<etcd::Milliseconds>("server.timeout") == 90s);
     CHECK(settings.get<std::string>("org.app.hosts.1") == "b" && settings.get<Strings>("org.app.hosts") == Strings({"a", "b"}));
@@ -236,10 +236,37 @@ static void an_exception_in_a_change_handler_is_an_error()
     CHECK(manager.snapshot().get<bool>("debug"));
 }
 
+static void a_getter_tells_fields_from_the_keys_of_maps()
+{
+    const auto source = etcd::ConfigSource::custom(std::make_shared<Store>(R"({"maxconns": 9, "s3bucket": 1, "min-conns": 1,
+        "weights": {"ip-1-12": 5, "useast1": {"maxidle": 2}}, "users": {"Ann_Marie": {}, "annmarie": {"id": 1}}})"));
+    const auto check = [](const etcd::ConfigSnapshot &read) {
+        CHECK(read.get<int>("Max-Conns") == 9 && read.get<int>("s3_bucket") == 1 && read.get<int>("weights.IP-1-12") == 5);
+        CHECK(read.get<int>("weights.useast1.max_idle") == 2);
+        for (const char *path : {"weights.ip-11-2", "weights.us-east-1.maxidle", "min_conns", "users.ann_marie.id"})
+            CHECK(!read.get<std::optional<int>>(path));
+        etcd::Error error;
+        CHECK(read.get<int>("min_conns", error) == 0 && contains(error.what(), "min-conns"));
+    };
+    etcd::ConfigManagerSettings settings;
+    settings.source = &source;
+    settings.defaults = R"({"max_conns": 1, "weights": {}})";
+    settings.validate = [&](std::string_view) {
+        check(etcd::ConfigSnapshot::received());
+        return std::string();
+    };
+    const auto manager = etcd::ConfigManager::create(settings);
+    manager.read();
+    check(manager.snapshot());
+    const auto parsed = etcd::ConfigSnapshot::parse(R"({"maxconns": 1, "min_conns": 1})");
+    CHECK(parsed.get<int>("max_conns") == 1 && !parsed.get<std::optional<int>>("minconns"));
+}
+
 int main(int, char **argv)
 {
     values_are_read_by_path_and_type();
     maps_and_lists_are_walked_without_a_json_parser();
+    a_getter_tells_fields_from_the_keys_of_maps();
     durations_are_read_as_any_type();
     strings_without_a_default_are_read_as_they_were_written();
     flags_override_and_are_not_stored();

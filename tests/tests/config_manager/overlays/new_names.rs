@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use gocore_etcd_core::ErrorKind;
 use gocore_etcd_core::config::{Document, FileSource, Manager, Source};
 use gocore_etcd_tests::fixtures::client_of;
 use gocore_etcd_tests::{Log, Server};
@@ -96,14 +97,106 @@ async fn a_new_entry_of_a_typed_map_keeps_its_whole_name() {
 async fn ambiguous_names_have_the_documented_result() {
     let rows = [
         ["shop: {port: 1}", "shop.eu.port: 2", "shop: {port: 1, eu.port: 2}"],
-        ["shop: {port: 1}", "shop.eu: {port: 2}", "shop: {port: 1, eu: {port: 2}}"],
         ["{shop: {port: 1}, shop.eu: {port: 1}}", "shop.eu.port: 2", "{shop: {port: 1}, shop.eu: {port: 2}}"],
-        ["blog.internal: {port: 1}", "blog: {port: 2}", "{blog.internal: {port: 1}, blog.port: 2}"],
         ["{blog.internal: {}, blog: {port: 1}}", "blog: {port: 2}", "{blog.internal: {}, blog: {port: 2}}"],
         ["{}", "mail.port: 2", "mail.port: 2"],
         ["{}", "mail: {port: 2}", "mail: {port: 2}"],
     ];
     assert_merged(json!({}), &rows).await;
+}
+
+/// Why a program with these defaults refuses the file `lower` with an overlay.
+async fn refusal<T>(defaults: T, lower: &str, overlay: impl Source + 'static) -> String
+where
+    T: Serialize + DeserializeOwned + Send + Sync + 'static,
+{
+    let base = Directory::with(lower);
+    let error = Manager::new("app", defaults).path(base.path()).overlay(overlay).read().await.err().expect(lower);
+    assert_eq!(error.kind(), ErrorKind::Malformed);
+    error.to_string()
+}
+
+#[tokio::test]
+async fn a_map_that_would_be_moved_is_refused_where_no_type_decides() {
+    #[derive(Clone, Default, Deserialize, Serialize)]
+    struct Logging {
+        all: Value,
+    }
+    for (lower, upper, path) in [
+        ("all: {django: {level: 1}}", "all: {django.request: {level: 2}}", r"all.django\.request: "),
+        ("all: {django: {level: 1}}", "all: {django.db.backends: {}}", r"all.django\.db\.backends: "),
+        ("all: {a: {b: {level: 1}}}", "all: {a.b.c: {level: 2}}", r"all.a\.b\.c: "),
+        ("all: {blog.internal: {port: 1}}", "all: {blog: {port: 2}}", "all.blog: "),
+    ] {
+        let directory = Directory::with(upper);
+        let overlay = || FileSource::new(directory.path(), "app").expect("a source");
+        for why in [refusal(json!({}), lower, overlay()).await, refusal(Logging::default(), lower, overlay()).await] {
+            assert!(why.contains(path) && why.contains("with the value {}"), "{why}");
+        }
+    }
+    // The field shows that this is a path.
+    assert_merged(Logging::default(), &[["all: {a: 1}", "all.db: {b: 2}", "all: {a: 1, db: {b: 2}}"]]).await;
+}
+
+#[tokio::test]
+async fn maps_that_reach_a_lower_name_or_keep_their_own_are_not_refused() {
+    let rows = [
+        ["{a: {x: 1}, a.b: {}}", "a.b: {x: 2}", "{a: {x: 1}, a.b: {x: 2}}"],
+        ["db: {pool: {size: 1}}", "db.pool: {idle: 2}", "db: {pool: {size: 1, idle: 2}}"],
+        ["db: {pool: null}", "db.pool: {idle: 2}", "db: {pool: {idle: 2}}"],
+        ["db: {pool.size: 1}", "db.pool: {size: 2, idle: 2}", "db: {pool.size: 2, pool.idle: 2}"],
+        ["db: {port: 1}", "db.timeout: 3", "db: {port: 1, timeout: 3}"],
+        ["cluster.name: a", "cluster: {routing: x}", "{cluster.name: a, cluster.routing: x}"],
+        ["a.com: {port: 1}", "a: {org: {port: 2}}", "{a.com: {port: 1}, a.org: {port: 2}}"],
+    ];
+    assert_merged(json!({}), &rows).await;
+}
+
+#[tokio::test]
+async fn in_etcd_only_a_map_with_an_exact_name_is_refused_as_moved() {
+    let server = Server::plain().await;
+    let client = client_of(&server).await;
+    let overlay = || client.config_source("app").expect("a source");
+    let save = async |yaml| overlay().save(&Document::from_yaml(yaml).expect("YAML")).await.expect("save");
+    save("a.b: {x: 2}").await;
+    assert!(refusal(json!({}), "a: {x: 1}", overlay()).await.contains(r"a\.b: "));
+    // What `unset` leaves of it.
+    save("a.b: {}").await;
+    assert_eq!(read(json!({}), "a: {x: 1}", overlay()).await["a"]["x"], 1);
+    save("a: {x: 2}").await;
+    assert_eq!(read(json!({}), "a.b: {x: 1}", overlay()).await, json!({"a.b": {"x": 1}, "a.x": 2}));
+}
+
+#[tokio::test]
+async fn a_map_in_etcd_replaces_only_values_that_are_empty_declared_or_not_read() {
+    #[derive(Default, Deserialize, Serialize)]
+    struct Program {
+        weights: BTreeMap<String, Value>,
+        retry: Value,
+    }
+    let server = Server::plain().await;
+    let client = client_of(&server).await;
+    let overlay = || client.config_source("app").expect("a source");
+    let save = async |yaml| overlay().save(&Document::from_yaml(yaml).expect("YAML")).await.expect("save");
+    // A capital gives the value an exact name.
+    for upper in ["weights: {example: {com: 9}}", "weights: {example: {Com: 9}}"] {
+        save(upper).await;
+        for value in ["high", "5", "false", "[a]"] {
+            let lower = &format!("weights: {{example: {value}}}");
+            for why in [refusal(json!({}), lower, overlay()).await, refusal(Program::default(), lower, overlay()).await]
+            {
+                assert!(why.to_lowercase().contains(r#"'weights."example.com"'"#), "{why}");
+            }
+        }
+        for value in ["null", "''", "[]"] {
+            let settings = read(json!({}), &format!("weights: {{example: {value}}}"), overlay()).await;
+            assert!(settings["weights"]["example"].is_object());
+        }
+    }
+    save("servers: {1: {port: 9}}").await;
+    assert!(refusal(json!({}), "servers: [a, b]", overlay()).await.contains("set the list as a whole"));
+    save("{retry: {attempts: 5}, other: {a: {b: 1}}}").await;
+    assert_eq!(read(Program::default(), "{retry: 3, other: {a: 1}}", overlay()).await["retry"], json!({"attempts": 5}));
 }
 
 #[tokio::test]

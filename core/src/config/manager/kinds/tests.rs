@@ -3,45 +3,81 @@ use crate::config::Document;
 
 const DEFAULTS: &str = "{port: 80, ratio: 0.5, name: a, debug: false, any: null, tls: {cert: a}, hosts: [{zip: a}]}";
 
-/// The refused and the tolerated mismatches between the kinds (types) of the values in `yaml` and in `DEFAULTS`.
-fn mismatches(yaml: &str, strict: bool) -> (Vec<String>, Vec<String>) {
+/// The values of `yaml` after their conversion to the kinds (types) of `DEFAULTS`, and their mismatches.
+fn converted(yaml: &str, strict: bool) -> (Map, Mismatches) {
     let defaults = Document::from_yaml(DEFAULTS).unwrap();
     let mut document = (*Document::from_yaml(yaml).unwrap().raw()).clone();
     document.stringify_where_default_is_string(defaults.nested(), &KeyIndex::new());
-    if strict {
-        convert_to_default_kinds(&mut document, defaults.nested(), &KeyIndex::new());
-    }
-    let Mismatches { refused, tolerated } = Mismatches::of(&document, defaults.nested(), strict);
-    (refused, tolerated)
+    convert_to_default_kinds(&mut document, defaults.nested(), strict, &KeyIndex::new());
+    (document.to_plain_map(), Mismatches::of(&document, defaults.nested(), strict))
+}
+
+#[track_caller]
+fn assert_accepted(yaml: &str, strict: bool, expected: &str) {
+    let expected = Document::from_yaml(expected).unwrap().nested().clone();
+    assert_eq!(converted(yaml, strict), (expected, Mismatches::default()));
 }
 
 #[test]
-fn values_of_the_kind_of_their_default_are_accepted() {
+fn values_are_converted_to_the_kind_of_their_default() {
     for strict in [false, true] {
-        let yaml = "{port: 1, ratio: 1, name: 1.10, debug: yes, any: {a: 1}, hosts: [{zip: 01}], new: [1]}";
-        assert_eq!(mismatches(yaml, strict), (vec![], vec![]));
+        assert_accepted(
+            "{port: '81', ratio: '1.5', name: 1.10, debug: 'false', any: {a: 1}, hosts: [{zip: 01}], new: [1]}",
+            strict,
+            "{port: 81, ratio: 1.5, name: '1.10', debug: false, any: {a: 1}, hosts: [{zip: '01'}], new: [1]}",
+        );
+        assert_accepted("{debug: 1, hosts: }", strict, "{debug: true, hosts: []}");
     }
-    assert_eq!(mismatches("{port: '81', ratio: '1.5', debug: 'true', hosts: }", true), (vec![], vec![]));
-    assert_eq!(mismatches("{port: 1.5, tls: null}", false), (vec![], vec![]));
 }
 
 #[test]
-fn a_map_for_a_string_or_number_is_always_refused_and_other_kinds_only_if_strict() {
-    for (yaml, why, is_always_refused) in [
-        ("port: {a: 1}", "port: expected a number, found a map", true),
-        ("tls: {cert: {a: 1}}", "tls.cert: expected a string, found a map", true),
-        ("hosts: [{zip: a}, {zip: {a: 1}}]", "hosts[1].zip: expected a string, found a map", true),
-        ("port: 80a", "port: expected a number, found a string", false),
-        ("port:", "port: expected a number, found null", false),
-        ("debug: 2", "debug: expected a boolean, found a number", false),
-        ("hosts: a", "hosts: expected a list, found a string", false),
-        ("tls: [a]", "tls: expected a map, found a list", false),
-    ] {
-        let (refused, tolerated) = ((vec![why.to_owned()], vec![]), (vec![], vec![why.to_owned()]));
-        assert_eq!(mismatches(yaml, true), refused);
-        assert_eq!(mismatches(yaml, false), if is_always_refused { refused } else { tolerated });
+fn only_strict_refuses_fractions_and_null_and_changes_names_and_numbers() {
+    for yaml in ["port: 1.5", "port: null", "name: ~", "debug: null", "tls: null"] {
+        assert_accepted(yaml, false, yaml);
+        assert_eq!(converted(yaml, true).1.refused.len(), 1, "{yaml}");
     }
-    assert_eq!(mismatches("port: 1.5", true).0, ["port: expected an integer, found a number"]);
+    assert_accepted("port: '1.5'", false, "port: 1.5");
+    assert_eq!(converted("port: '1.5'", true).1.refused, ["port: expected an integer, found a number"]);
+    for (yaml, if_strict) in [
+        ("{port: 2.0, ratio: 1}", "{port: 2, ratio: 1.0}"),
+        ("hosts: [{ZIP: a}]", "hosts: [{zip: a}]"),
+        ("hosts: null", "hosts: []"),
+    ] {
+        assert_accepted(yaml, false, yaml);
+        assert_accepted(yaml, true, if_strict);
+    }
+}
+
+#[test]
+fn a_value_that_cannot_be_converted_is_refused() {
+    for (yaml, why) in [
+        ("port: {a: 1}", "port: expected a number, found a map"),
+        ("tls: {cert: {a: 1}}", "tls.cert: expected a string, found a map"),
+        ("hosts: [{zip: a}, {zip: {a: 1}}]", "hosts[1].zip: expected a string, found a map"),
+        ("port: 80a", "port: expected a number, found a string"),
+        ("port: infinity", "port: expected a number, found a string"),
+        ("port: '25000000000000000000001'", "port: expected a number, found a string"),
+        ("port: 25000000000000000000001", "port: integers have 64 bits"),
+        ("port:", "port: expected a number, found null"),
+        ("debug:", "debug: expected a boolean, found null"),
+        ("debug: 2", "debug: expected a boolean, found a number"),
+        ("debug: flase", "debug: expected a boolean, found a string"),
+        ("hosts: a", "hosts: expected a list, found a string"),
+        ("tls: [a]", "tls: expected a map, found a list"),
+    ] {
+        assert_eq!(converted(yaml, true).1.refused, [why]);
+        assert!(converted(yaml, false).1.refusal().is_some_and(|it| it.starts_with(why)), "{yaml}");
+    }
+    let refusal = |yaml| converted(yaml, false).1.refusal().unwrap();
+    assert!(refusal("port: auto").contains("a default of null"));
+    assert!(refusal("tls: false").contains("null switches a section off"));
+}
+
+#[test]
+fn a_blank_for_a_string_is_null_with_a_warning() {
+    let blank_strings = vec!["name: expected a string, found null".to_owned()];
+    let values = [("name".to_owned(), Value::Null)].into();
+    assert_eq!(converted("name:", false), (values, Mismatches { refused: Vec::new(), blank_strings }));
 }
 
 #[test]
