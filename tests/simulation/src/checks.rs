@@ -1,6 +1,7 @@
 //! The checks that detect a violation of the guarantees in `docs/errors.md`.
 
 pub mod exclusion;
+pub mod guarded_writes;
 pub mod history;
 pub mod leftovers;
 pub mod logins;

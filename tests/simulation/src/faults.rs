@@ -80,6 +80,16 @@ async fn inject_one(world: &World, client: &str, kind: usize) {
     }
 }
 
+/// Holds back messages between a client and one member for some seconds. They then arrive.
+pub(crate) fn hold_back_messages(world: &World, client: &str) {
+    let (member, duration) = (random::number(0..world.cluster.member_count()), random::millis(1000..9000));
+    match random::number(0..4) {
+        0 => world.cluster.freeze(member, duration),
+        1 => world.cluster.silence(client, member, Direction::ToClient, duration, /* breaks */ false),
+        _ => world.cluster.silence(client, member, Direction::ToMember, duration, /* breaks */ false),
+    }
+}
+
 /// Suspends the machine of all clients. The caller is the first to run afterwards.
 pub(crate) async fn suspend(duration: Duration) {
     SUSPENSION_END.set(Some(Instant::now() + duration));

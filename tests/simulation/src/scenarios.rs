@@ -8,17 +8,20 @@ use crate::world::{Options, Report, run};
 mod addresses;
 mod backup;
 mod calls;
+mod closing;
 mod config;
 mod discovery;
 mod election;
 mod failover;
 mod fleet;
 mod gets;
+mod guards;
 mod healthy;
 mod history;
 mod job;
 mod kv;
 mod late;
+mod leading;
 mod links;
 mod lock;
 mod logins;
@@ -37,6 +40,7 @@ mod services;
 mod shared;
 mod spread;
 mod status;
+mod succession;
 mod transient;
 mod watch;
 
@@ -159,6 +163,14 @@ pub const ALL: &[Scenario] = &[
             run(options, Settings { members: 3, auth_token_ttl, ..settings }, transient::run)
         },
     },
+    Scenario { name: "closing", run: |options, settings| run(options, settings, closing::run) },
+    Scenario { name: "leading", run: |options, settings| run(options, settings, leading::run) },
+    Scenario {
+        name: "guards",
+        // A request overtakes another only at another member.
+        run: |options, settings| run(options, Settings { members: 3, ..settings }, guards::run),
+    },
+    Scenario { name: "succession", run: |options, settings| run(options, settings, succession::run) },
 ];
 
 /// Runs that once failed: the scenario, its seed, and what was wrong. Each test run repeats them. A change of a

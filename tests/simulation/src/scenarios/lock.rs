@@ -17,7 +17,7 @@ use crate::{faults, random, trace};
 /// How long a request may take, by default.
 pub(super) const REQUEST_TIMEOUT: Duration = Duration::from_secs(8);
 /// How long `close` may take.
-const CLOSE_TIMEOUT: Duration = Duration::from_secs(6);
+pub(super) const CLOSE_TIMEOUT: Duration = Duration::from_secs(6);
 
 /// One task of a client.
 pub(super) struct Worker {
