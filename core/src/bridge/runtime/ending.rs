@@ -1,32 +1,13 @@
 //! Lets the close of the last client wait until the runtime has ended, and its file descriptors are closed.
 //!
 //! Operations keep a runtime running for a moment, such as the calls that the close has just ended. The close waits for
-//! those. It does not wait if something may need the runtime for long: a [`Keeper`], or a stream that can go on.
+//! those. It does not wait if something may need the runtime for long: a keeper, or a stream that can go on.
 
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, Weak};
-use std::time::Duration;
 use std::{fmt, mem};
 
-use super::running::Running;
 use crate::base::sync::locked;
-
-/// Keeps a runtime running for an open client, or for a [`Runtime`](super::Runtime) that is not weak.
-#[derive(Debug)]
-pub(super) struct Keeper(pub(super) Arc<Running>);
-
-impl Keeper {
-    pub(super) fn new(running: Arc<Running>) -> Self {
-        running.ending.keepers.fetch_add(1, Ordering::SeqCst);
-        Self(running)
-    }
-}
-
-impl Drop for Keeper {
-    fn drop(&mut self) {
-        self.0.ending.keepers.fetch_sub(1, Ordering::SeqCst);
-    }
-}
 
 /// A stream of events. It keeps its runtime running until its source has ended.
 pub(in crate::bridge) trait Finish: Send + Sync {
@@ -34,7 +15,7 @@ pub(in crate::bridge) trait Finish: Send + Sync {
     fn finish(&self) -> bool;
 }
 
-type Waiter = Box<dyn FnOnce() + Send>;
+pub(super) type Waiter = Box<dyn FnOnce() + Send>;
 
 /// What needs one runtime for long, and who waits for its end.
 #[derive(Default)]
@@ -46,6 +27,14 @@ pub(in crate::bridge) struct Ending {
 }
 
 impl Ending {
+    pub(super) fn add_keeper(&self) {
+        self.keepers.fetch_add(1, Ordering::SeqCst);
+    }
+
+    pub(super) fn remove_keeper(&self) {
+        self.keepers.fetch_sub(1, Ordering::SeqCst);
+    }
+
     pub(in crate::bridge) fn add_stream(&self, stream: Weak<dyn Finish>) {
         let mut streams = locked(&self.streams);
         if streams.len() == streams.capacity() {
@@ -63,7 +52,7 @@ impl Ending {
     }
 
     /// Begins the end, unless something may need the runtime for long. Returns whether it has begun.
-    fn try_begin(&self) -> bool {
+    pub(super) fn try_begin(&self) -> bool {
         let is_kept = || self.keepers.load(Ordering::SeqCst) > 0;
         if is_kept() {
             return false;
@@ -79,6 +68,10 @@ impl Ending {
         self.has_begun()
     }
 
+    pub(super) fn add_waiter(&self, waiter: Waiter) {
+        locked(&self.waiters).push(waiter);
+    }
+
     pub(super) fn notify_waiters(&self) {
         let waiters = mem::take(&mut *locked(&self.waiters));
         waiters.into_iter().for_each(|waiter| waiter());
@@ -88,24 +81,5 @@ impl Ending {
 impl fmt::Debug for Ending {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("Ending").finish_non_exhaustive()
-    }
-}
-
-impl Running {
-    /// See [`Runtime::after_end`](super::Runtime::after_end). Signals must be blocked.
-    pub(super) fn after_end(self: Arc<Self>, limit: Duration, then: Waiter) {
-        let (running, ending) = (self.clone(), self.ending.clone());
-        self.handle().spawn(async move {
-            // The task that keeps the runtime for a client was woken together with its close.
-            tokio::task::yield_now().await;
-            if !ending.try_begin() {
-                return then();
-            }
-            locked(&ending.waiters).push(then);
-            drop(running);
-            tokio::time::sleep(limit).await;
-            ending.notify_waiters();
-        });
-        self.driver.wake_driver_thread();
     }
 }

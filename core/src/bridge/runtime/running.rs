@@ -12,7 +12,7 @@ use tokio_util::sync::{CancellationToken, DropGuard};
 
 use super::Work;
 use super::driver::RuntimeDriver;
-use super::ending::Ending;
+use super::ending::{Ending, Waiter};
 use crate::base::blocking;
 use crate::base::error::{Error, ErrorKind, Result};
 use crate::base::sync::locked;
@@ -33,6 +33,23 @@ pub(in crate::bridge) struct Running {
     pub(super) for_clients: handle::Handle,
     pub(in crate::bridge) ending: Arc<Ending>,
     _stop: DropGuard,
+}
+
+/// Keeps a runtime running for an open client, or for a [`Runtime`](super::Runtime) that is not weak.
+#[derive(Debug)]
+pub(super) struct Keeper(pub(super) Arc<Running>);
+
+impl Keeper {
+    pub(super) fn new(running: Arc<Running>) -> Self {
+        running.ending.add_keeper();
+        Self(running)
+    }
+}
+
+impl Drop for Keeper {
+    fn drop(&mut self) {
+        self.0.ending.remove_keeper();
+    }
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -127,6 +144,23 @@ impl Running {
         self.handle().spawn(async move {
             work.await;
             drop(running);
+        });
+        self.driver.wake_driver_thread();
+    }
+
+    /// See [`Runtime::after_end`](super::Runtime::after_end). Signals must be blocked.
+    pub(super) fn after_end(self: Arc<Self>, limit: Duration, then: Waiter) {
+        let (running, ending) = (self.clone(), self.ending.clone());
+        self.handle().spawn(async move {
+            // The task that keeps the runtime for a client was woken together with its close.
+            tokio::task::yield_now().await;
+            if !ending.try_begin() {
+                return then();
+            }
+            ending.add_waiter(then);
+            drop(running);
+            tokio::time::sleep(limit).await;
+            ending.notify_waiters();
         });
         self.driver.wake_driver_thread();
     }
