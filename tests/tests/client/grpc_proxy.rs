@@ -227,7 +227,8 @@ async fn rounds_of_renewals_through_the_proxy_keep_their_connection() {
 /// The proxy answers twice a second, however many renewals it has. No watch shows the client that it is a proxy.
 #[tokio::test]
 async fn many_leases_stay_alive() {
-    const TTL: Duration = Duration::from_secs(5);
+    /// Behind the proxy, a lease loses up to a second of this to etcd's rounding.
+    const TTL: Duration = Duration::from_secs(6);
     /// A pause of this length splits a round of renewals, and the TTL has room for only a few rounds.
     const STALL: Duration = Duration::from_millis(200);
     repeat_if_stalled(async |stalls| {
