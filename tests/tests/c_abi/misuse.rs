@@ -287,7 +287,9 @@ impl Generator {
             inputs.iter().filter(|one| one.name != "argv").filter_map(|one| Some((&one.name, one.output_type()?)))
         {
             if matches!(case.expected, Expected::Refused(_) | Expected::Status(_)) {
-                text += &format!("        CHECK(p_{name} == NULL || o_{name} == 0);\n");
+                let is_config_revision = name == "revision" && function.name.starts_with("gocore_etcd_config_source_");
+                let after_failure = if is_config_revision { -1 } else { 0 };
+                text += &format!("        CHECK(p_{name} == NULL || o_{name} == {after_failure});\n");
             } else if let Some(handle) = output_type.strip_suffix(" *") {
                 let free = if handle == "char" { "gocore_etcd_string" } else { handle };
                 text += &format!("        if (p_{name} != NULL)\n            {free}_free(o_{name});\n");

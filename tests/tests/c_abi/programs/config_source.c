@@ -36,7 +36,7 @@ static void test_load_and_save(gocore_etcd_client *client)
     EXPECT(OK, gocore_etcd_config_source_save(source, all_types, &options, 0, &first, &err));
     CHECK(first > 0 && check_document(source, all_types) >= first);
     EXPECT(CONFLICT, gocore_etcd_config_source_save(source, "{\"a\":2}", &options, 0, &second, &err));
-    CHECK(second == 0);
+    CHECK(second == -1);
     options.if_revision = first;
     EXPECT(OK, gocore_etcd_config_source_save(source, "{\"a\":2}", &options, 20000, &second, &err));
     CHECK(second > first && check_document(source, "{\"a\":2}") >= second);
