@@ -2,7 +2,7 @@
 //
 //   c++ -std=c++17 config.cpp -lgocore_etcd -o config && ./config [ENDPOINT]...       (default: 127.0.0.1:2379)
 //
-// It reads billing.yaml in the current directory. Write that file, or put a
+// It reads billing.yaml in the current directory, and also starts while etcd is unavailable. Write that file, or put a
 // value in etcd, where it applies to all machines: etcdctl put /go-core/config/billing/port 8081. It ends when the
 // value `end` is true.
 
@@ -23,7 +23,8 @@ try {
     config.dispatch = true;
     auto client = etcd::Client::connect(config);
 
-    const auto overlay = client.config_source("billing");
+    auto overlay = client.config_source("billing");
+    overlay.set_optional(true); // the program also starts without it
     etcd::ConfigManagerSettings settings;
     settings.name = "billing";
     settings.overlays = {&overlay}; // sources whose values override those of the file

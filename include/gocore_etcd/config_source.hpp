@@ -194,6 +194,13 @@ public:
     /// Makes the watches of a source of your own load it now, instead of at the end of their poll interval. Never
     /// waits.
     void notify() const noexcept { gocore_etcd_config_source_notify(handle_.get()); }
+    /// Sets whether the managers that are created afterwards may start without this source. False on an error. See
+    /// gocore_etcd_config_source_set_optional.
+    bool set_optional(bool is_optional, Error &error) noexcept
+    {
+        return gocore_etcd_config_source_set_optional(handle_.get(), is_optional ? 1 : 0, detail::ErrorOut(error)) ==
+               GOCORE_ETCD_STATUS_OK;
+    }
 
     /// Reads the document. Empty on an error, which is NOT_FOUND if nothing is stored. See
     /// gocore_etcd_config_source_load.
@@ -414,6 +421,10 @@ public:
     std::vector<std::string> warnings(Timeout timeout = {}) const
     {
         return detail::or_throw([&](Error &error) { return warnings(timeout, error); });
+    }
+    void set_optional(bool is_optional)
+    {
+        detail::or_throw([&](Error &error) { return set_optional(is_optional, error); });
     }
     template <typename Handler> void load_async(Timeout timeout, Handler &&handler) const
     {

@@ -359,7 +359,7 @@ fn each_throwing_function_has_a_form_with_an_error_last_which_is_noexcept() {
 }
 
 /// C functions, or prefixes of their names, that have no C++ form yet.
-const CPP_FORM_PENDING: [&str; 1] = ["gocore_etcd_config_source_set_optional"];
+const CPP_FORM_PENDING: [&str; 0] = [];
 
 /// C functions that need no C++ form. In C++, the version is a macro, results are copies with the metadata in a map,
 /// and the next page is a range. To pick an instance, C++ uses the C function that reports errors.
