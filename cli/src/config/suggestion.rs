@@ -42,6 +42,9 @@ impl Suggestions {
     pub(super) fn undo(&self, name: &str, saved: &Saved) -> String {
         let flags = match saved.version() {
             Some(version) => format!("--if-version {version}"),
+            None if saved.has_created() => {
+                return format!("echo '{{}}' | {} -", self.command("import --no-history", name));
+            }
             None => format!("--no-history --revision {}", saved.revision() - 1),
         };
         self.command(&format!("rollback {flags}"), name)

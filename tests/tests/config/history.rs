@@ -214,11 +214,10 @@ async fn a_rollback_to_a_revision_needs_no_history_but_a_revision_that_etcd_has(
     let (server, _client, source) = server_with_source().await;
     let first = source.save(&json(r#"{"a": 1}"#)).await.expect("save");
     source.save(&json(r#"{"b": 2}"#)).await.expect("save");
-    let mut last = 0;
-    for (revision, expected) in [(first, r#"{"a":1}"#), (first - 1, "{}")] {
-        last = source.rollback(RollbackTarget::Revision(revision)).await.expect("rollback");
-        assert_eq!(source.load().await.expect("load").to_json(), expected);
-    }
+    let last = source.rollback(RollbackTarget::Revision(first)).await.expect("rollback");
+    let error = expect_error(ErrorKind::NotFound, source.rollback(RollbackTarget::Revision(first - 1)).await);
+    assert!(error.to_string().contains("nothing was stored"), "{error}");
+    assert_eq!(source.load().await.expect("load").to_json(), r#"{"a":1}"#);
     server.client().await.kv_client().compact(last, None).await.expect("compact");
     for (revision, kind) in
         [(first, ErrorKind::NotFound), (last + 9, ErrorKind::NotFound), (0, ErrorKind::InvalidArgument)]

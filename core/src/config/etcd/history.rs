@@ -109,7 +109,7 @@ impl EtcdSource {
     /// other: watchers see one change, and a source with a [history](EtcdSource::with_history) records a new version.
     ///
     /// With `None`, it undoes the newest recorded version. [`RollbackTarget::Revision`] restores a state that was not
-    /// recorded. If nothing was stored at the target, it saves an empty document. See "History" in
+    /// recorded. If nothing was stored at a version, it saves an empty document. See "History" in
     /// `docs/configuration.md`.
     ///
     /// Sends four requests for a version. A configuration includes those nested in it, so a rollback of `billing` also
@@ -121,7 +121,7 @@ impl EtcdSource {
     /// # Errors
     /// - [Those of any request](crate#errors). If the response was lost, [`maybe_applied`](crate::Error::maybe_applied)
     ///   is true.
-    /// - NotFound for a version that is unknown or was pruned, and for a revision that etcd does not have.
+    /// - NotFound for a version that is unknown or was pruned, and for a revision at which etcd has no document.
     /// - Malformed if the version's entry or copy is damaged.
     /// - Conflict if somebody else saves during the call. With `None`, also if the newest version is not what is
     ///   stored, or is itself a rollback. Nothing was written.

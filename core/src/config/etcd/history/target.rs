@@ -21,7 +21,8 @@ pub enum RollbackTarget {
     Previous,
     /// A recorded version.
     Version(i64),
-    /// What was stored at a revision of etcd. It needs no history, but etcd must not have compacted the revision.
+    /// What was stored at a revision of etcd. It needs no history, but etcd must not have compacted the revision, and
+    /// something must have been stored then.
     Revision(i64),
 }
 
@@ -183,6 +184,13 @@ impl EtcdSource {
             ErrorKind::InvalidArgument => not_found(format!("the cluster has not reached revision {revision}")),
             _ => error,
         })?;
+        // That is so at any revision before the first save, such as a version's number, and during a save in Go.
+        if stored.leaves.is_empty() {
+            return Err(not_found(format!(
+                "nothing was stored at etcd's revision {revision}: name another revision or a version; to remove all \
+                 values, save or import `{{}}`"
+            )));
+        }
         Ok(EarlierState::new(RollbackTarget::Revision(revision), (*stored.leaves).clone()))
     }
 
