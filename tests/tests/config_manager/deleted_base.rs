@@ -1,9 +1,9 @@
-//! A watching manager keeps the values of a deleted base, says so, and refuses writes that would reset them.
+//! A watching manager keeps the values of a deleted base or directory, says so, and refuses writes that would reset them.
 
 use std::fs;
 use std::time::Duration;
 
-use gocore_etcd_core::config::{Document, Manager};
+use gocore_etcd_core::config::{Document, FileSource, Manager};
 use gocore_etcd_core::{ErrorKind, Range};
 use gocore_etcd_tests::fixtures::client_of;
 use gocore_etcd_tests::{Server, eventually};
@@ -54,4 +54,36 @@ async fn a_deleted_configuration_is_a_problem_until_it_is_stored_again() {
     assert_eq!(client.kv().list(keys).await.expect("list").count, 0);
     source.save(&document).await.expect("save");
     eventually(WAIT_TIMEOUT, "the problem ends", async || manager.last_error().is_none().then_some(())).await;
+}
+
+#[tokio::test]
+async fn a_file_keeps_its_values_while_a_read_would_refuse_its_path() {
+    for (from, to, why) in [("etc", "old", "no directory"), ("etc/app.yaml", "etc/app.yml", "rename it")] {
+        for is_overlay in [true, false] {
+            let root = Directory::empty();
+            let path = |name: &str| root.path().join(name);
+            fs::create_dir(path("etc")).expect("a directory");
+            fs::write(path("etc/app.yaml"), "server: {port: 1}").expect("written");
+            let source = FileSource::new(path("etc"), "app").expect("a source");
+            let manager = manager(settings("a", 80));
+            let manager = if is_overlay { manager.path(root.path()).overlay(source) } else { manager.source(source) };
+            let calls = HandlerCalls::of(&manager);
+            manager.start_watch().await.expect("watch");
+            assert_eq!(calls.next().await, "80 -> 1");
+            // The watch has read the file once it applies this.
+            fs::write(path("etc/app.yaml"), "server: {port: 2}").expect("written");
+            assert_eq!(calls.next().await, "1 -> 2");
+
+            fs::rename(path(from), path(to)).expect("renamed");
+            let reported = calls.next().await;
+            assert!(reported.contains(why), "{reported}");
+            assert_eq!(manager.update(|_| settings("b", 2)).await.expect_err("update").kind(), ErrorKind::NotFound);
+            assert_eq!(manager.last_error().expect("a problem").kind(), ErrorKind::NotFound);
+            assert_eq!(*manager.get(), settings("a", 2));
+
+            fs::rename(path(to), path(from)).expect("renamed");
+            eventually(WAIT_TIMEOUT, "the problem ends", async || manager.last_error().is_none().then_some(())).await;
+            calls.assert_no_more();
+        }
+    }
 }
