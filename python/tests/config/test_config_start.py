@@ -1,5 +1,7 @@
 """A read stores nothing, a program starts only with the sources that it names, and each value has an origin."""
 
+import threading
+
 import pytest
 
 from gocore_etcd import Client, EtcdError, FileSource, InvalidArgumentError, NotFoundError, UnavailableError, config
@@ -34,6 +36,34 @@ def test_an_overlay_in_etcd_must_answer_unless_it_is_optional(make_manager):
         assert caught.value.retryable
         optional = client.config_source("app", optional=True, timeout=0.2)
         assert make_manager({"port": 1}, overlays=[optional]).read() == {"port": 1}
+
+
+@pytest.mark.parametrize("call", ["read", "start_watch"])
+def test_the_timeout_of_a_call_does_not_fail_a_start_without_an_optional_source(make_manager, call):
+    with reserved_port() as port, Client(f"127.0.0.1:{port.getsockname()[1]}", lazy=True) as client:
+        settings = make_manager({"port": 1}, overlays=[client.config_source("app", optional=True, timeout=60)])
+        getattr(settings, call)(timeout=2)
+        assert settings.get() == {"port": 1}
+        assert settings.last_error.retryable
+        settings.stop_watch()
+
+
+@each_api
+def test_the_timeout_of_a_read_leaves_an_overlay_its_last_known_values(make_manager):
+    answers = threading.Semaphore(1)
+
+    class Slow(config.CustomSource):
+        def load(self):
+            answers.acquire()
+            return {"port": 2}
+
+    settings = make_manager({"port": 1}, overlays=[Slow()])
+    settings.read()
+    try:
+        assert settings.read(timeout=2) == {"port": 2}
+        assert isinstance(settings.last_error, UnavailableError)
+    finally:
+        answers.release()
 
 
 def test_a_directory_must_exist_unless_its_file_is_optional(tmp_path):
