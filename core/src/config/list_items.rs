@@ -193,7 +193,7 @@ pub(super) fn scalars(item: &Value) -> BTreeMap<String, String> {
 }
 
 /// The old and new positions of the most items that keep their order: the longest increasing subsequence.
-pub fn in_order(origins: &[Option<usize>]) -> Vec<(usize, usize)> {
+pub(super) fn in_order(origins: &[Option<usize>]) -> Vec<(usize, usize)> {
     // The last pair of the best sequence of each length, and the pair before each new position.
     let (mut ends, mut previous) = (Vec::<(usize, usize)>::new(), vec![None; origins.len()]);
     for (at, to) in origins.iter().zip(0..).filter_map(|(at, to)| Some(((*at)?, to))) {
