@@ -15,7 +15,7 @@ async fn an_instance_that_ends_between_a_save_and_its_response_ran_at_the_save()
     let source = client.config_source("app").unwrap();
     let instance = async || {
         let manager = Manager::new("app", BTreeMap::from([("limit".to_owned(), 1)]));
-        let manager = manager.source(client.config_source("app").unwrap()).report(true);
+        let manager = manager.source(client.config_source("app").unwrap()).save_defaults(true).report(true);
         manager.start_watch().await.unwrap();
         manager
     };
