@@ -134,7 +134,7 @@ fn equal_numbers_that_move_in_a_list_each_keep_one_original_spelling() {
 fn a_long_integer_fits_a_string_and_a_float_but_no_integer() {
     let document = Document::from_yaml("a: 25_000_000_000_000_000_000_001").unwrap();
     assert_eq!(document.to::<HashMap<String, String>>().unwrap()["a"], "25_000_000_000_000_000_000_001");
-    assert_eq!(document.to::<HashMap<String, f64>>().unwrap()["a"].to_bits(), 2.5e22_f64.to_bits());
+    assert_eq!(document.to::<HashMap<String, f64>>().unwrap()["a"].to_bits(), 2.500_000_000_000_000_2e22_f64.to_bits());
     let error = document.to::<HashMap<String, u64>>().unwrap_err().to_string();
     assert!(error.contains("integers have 64 bits"), "{error}");
 }

@@ -259,7 +259,7 @@ fn an_integer_that_would_be_rounded_is_its_text() {
         assert_eq!(write_inline(&decode::read(text).unwrap().value), text);
         assert_eq!(write_inline(&decode::read(&format!("!!str {text}")).unwrap().value), format!("{text:?}"));
     }
-    assert_eq!(read("[089, !!float 25000000000000000000001]"), read("[89.0, 2.5e+22]"));
+    assert_eq!(read("[089, !!float 25000000000000000000001]"), read("[89.0, 2.5000000000000002e+22]"));
 }
 
 #[test]
