@@ -29,7 +29,6 @@ try {
     settings.name = "billing";
     settings.overlays = {&overlay}; // sources whose values override those of the file
     settings.defaults = R"({"host": "localhost", "port": 8080, "end": false})";
-    settings.strict = true; // refuses values of another type than their default
     settings.report = true; // for `gocore-etcd config status billing`
     settings.validate = [](std::string_view /* json */) {
         return etcd::ConfigSnapshot::received().get<int>("port") != 0 ? "" : "port: must not be 0";
