@@ -4,7 +4,7 @@
 //! those. It does not wait if something may need the runtime for long: a keeper, or a stream that can go on.
 
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
-use std::sync::{Arc, Mutex, Weak};
+use std::sync::{Mutex, Weak};
 use std::{fmt, mem};
 
 use crate::base::sync::locked;
