@@ -6,7 +6,6 @@ use serde::de::IgnoredAny;
 
 use self::unique_keys::UniqueKeys;
 use super::value::{Map, Value};
-use super::yaml::is_long_integer;
 
 /// The only key of a map that represents a float without a JSON form.
 const FLOAT_KEY: &str = "$float";
@@ -65,12 +64,19 @@ fn quote_long_integers(json: &str) -> String {
     let mut quoted = String::with_capacity(json.len());
     for token in json.split_inclusive(ends_token) {
         let number = token.trim_end_matches([',', ']', '}', ' ', '\t', '\r', '\n']);
-        match is_long_integer(number) {
+        match exceeds_64_bits(number) {
             true => quoted.extend(["\"", number, "\"", &token[number.len()..]]),
             false => quoted.push_str(token),
         }
     }
     quoted
+}
+
+/// Whether a token of valid JSON is an integer that fits neither `i64` nor `u64`.
+fn exceeds_64_bits(token: &str) -> bool {
+    let digits = token.strip_prefix('-').unwrap_or(token);
+    let is_integer = !digits.is_empty() && digits.bytes().all(|byte| byte.is_ascii_digit());
+    is_integer && token.parse::<i64>().is_err() && token.parse::<u64>().is_err()
 }
 
 /// Whether the text has so many digits in a row that they may be an integer of more than 64 bits.
