@@ -86,7 +86,7 @@ impl BusyPrograms {
         self.min_token = if self.has_revision_fallen { 0 } else { revision };
     }
 
-    /// No lock has more holders than it allows, and new owners have new tokens.
+    /// No lock has more holders than it allows, new owners have new tokens, and no restored key keeps a publisher out.
     pub(crate) fn check_owners(&self) -> Result<(), String> {
         let owners: Vec<_> = self.contenders.iter().filter(|it| it.token().is_some()).collect();
         for owner in &owners {
@@ -98,7 +98,10 @@ impl BusyPrograms {
                 return Err(format!("{owner:?} has a token from before the restore"));
             }
         }
-        Ok(())
+        match self.publishers.iter().find(|publisher| publisher.is_in_conflict()) {
+            Some(publisher) => Err(format!("{} has only one publisher, but that is in conflict", publisher.key)),
+            None => Ok(()),
+        }
     }
 
     /// Waits until etcd has what the programs believe, and nothing else. Then lets all owners release, until every

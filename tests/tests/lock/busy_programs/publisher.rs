@@ -14,6 +14,15 @@ enum Handle {
     Publication(Publication),
 }
 
+impl Handle {
+    fn state(&self) -> RegistrationState {
+        match self {
+            Self::Registration(it) => it.state(),
+            Self::Publication(it) => it.state(),
+        }
+    }
+}
+
 #[derive(Default)]
 struct State {
     handle: Option<Handle>,
@@ -65,14 +74,17 @@ impl Publisher {
         Ok(())
     }
 
+    /// False during a call.
+    pub(super) fn is_in_conflict(&self) -> bool {
+        let state = self.state.try_lock().ok().and_then(|state| state.handle.as_ref().map(Handle::state));
+        state == Some(RegistrationState::Conflict)
+    }
+
     /// Checks its state, and the key as it is `stored` in etcd.
     pub(super) fn check(&self, stored: Option<&KeyValue>, may_be_old: bool) -> std::result::Result<(), String> {
         let key = &self.key;
         let State { handle, value } = &*self.state.try_lock().map_err(|_| format!("a call for {key} does not end"))?;
-        let state = handle.as_ref().map(|handle| match handle {
-            Handle::Registration(it) => it.state(),
-            Handle::Publication(it) => it.state(),
-        });
+        let state = handle.as_ref().map(Handle::state);
         match (state, stored.map(|kv| String::from_utf8_lossy(&kv.value))) {
             (None, None) => Ok(()),
             (Some(RegistrationState::Registered), Some(stored)) if may_be_old || stored.contains(value) => Ok(()),
