@@ -50,6 +50,14 @@ impl Cluster {
         self.isolate_until(member, end);
     }
 
+    /// Kills the leader, and returns it. Until the followers notice that, what they pass to it is lost.
+    pub(crate) fn kill_leader(&self, duration: Duration) -> usize {
+        let leader = self.0.term.borrow().leader.expect("there is a leader");
+        self.0.term.send_modify(|term| term.is_stalled = true);
+        self.kill(leader, duration);
+        leader
+    }
+
     /// Cuts a member off from the others. Clients still reach it.
     pub(crate) fn isolate(&self, member: usize, duration: Duration) {
         trace!("member {member} is cut off from the others for {duration:.1?}");

@@ -5,7 +5,7 @@ use std::time::Duration;
 use gocore_etcd_core::{Client, Range, Result};
 use tokio::time::{sleep, timeout};
 
-use crate::checks::logins;
+use crate::checks::{leftovers, logins};
 use crate::random;
 use crate::world::{World, report_violation};
 
@@ -18,7 +18,7 @@ const MAX_WATCH_DELAY: Duration = Duration::from_secs(6);
 pub(super) async fn run(world: World) {
     let client = world.client("client").await;
     sleep(random::millis(100..60_000)).await;
-    match random::number(0..5) {
+    match random::number(0..7) {
         0 => while_the_leader_changes(&world, "a grant", client.lease(TTL)).await,
         1 => {
             let _lock = client.lock("job", TTL).await.expect("etcd is healthy");
@@ -26,6 +26,8 @@ pub(super) async fn run(world: World) {
         }
         2 => view_at_a_frozen_member(&world, &client).await,
         3 => single_renewal_at_a_frozen_member(&world, &client).await,
+        4 => return close_beside_a_frozen_member(&world, &client).await,
+        5 => put_after_the_leader_has_died(&world, &client).await,
         _ => puts_at_a_member_without_a_leader(&world, &client).await,
     }
     logins::assert_possible(&world, [&client]).await;
@@ -42,6 +44,29 @@ async fn while_the_leader_changes<T>(world: &World, name: &str, call: impl Futur
     let (result, ()) = tokio::join!(timeout(MAX_DELAY, async { call.await.map(drop) }), change);
     if !matches!(result, Ok(Ok(()))) {
         report_violation(format!("{name} has not reached the new leader: {result:?}"));
+    }
+}
+
+async fn close_beside_a_frozen_member(world: &World, client: &Client) {
+    let lock = client.lock("job", TTL).await.expect("etcd is healthy");
+    world.cluster.freeze(random::number(0..3), Duration::from_secs(60));
+    // A lock that is dropped has a request of its own.
+    let _kept = random::happens(0.5).then_some(lock);
+    sleep(random::millis(1..500)).await;
+    if let Err(error) = client.close().await {
+        report_violation(format!("closing has stayed at a frozen member: {error}"));
+    }
+    leftovers::assert_none(world);
+}
+
+/// Only a client that is connected to the leader can know of its death.
+async fn put_after_the_leader_has_died(world: &World, client: &Client) {
+    let connected = world.cluster.connected_members("client");
+    if connected.contains(&world.cluster.kill_leader(Duration::from_secs(60))) {
+        sleep(random::millis(10..900)).await;
+        if let Err(error) = client.kv().put("k", "").await {
+            report_violation(format!("a put was passed to a leader whose death the client had seen: {error}"));
+        }
     }
 }
 

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use gocore_etcd_core::{Client, Cmp, Compare, ErrorKind, Lock, LossReason, Op, PutOptions, Result, Txn};
+use gocore_etcd_core::{Client, Cmp, Compare, ErrorKind, Lock, LossReason, Op, OpResult, PutOptions, Result, Txn};
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, timeout};
 
@@ -111,8 +111,11 @@ async fn write(client: &Client, lock: &Lock, writes: &GuardedWrites) {
     writes.end(number);
     let error = match written {
         Err(_) => return trace!("the write {number} is cancelled"),
-        Ok(Ok(())) if writes.is_applied(number) => return,
-        Ok(Ok(())) => return report_violation(format!("the guarded write {number} has no error, and no effect")),
+        Ok(Ok(true)) if writes.is_applied(number) => return,
+        Ok(Ok(false)) if !writes.is_applied(number) && writes.is_owner_gone(lock.token()) => return,
+        Ok(Ok(held)) => {
+            return report_violation(format!("the write {number} wrongly says that its guard held: {held}"));
+        }
         Ok(Err(error)) => error,
     };
     trace!("the write {number}: {error}");
@@ -124,23 +127,25 @@ async fn write(client: &Client, lock: &Lock, writes: &GuardedWrites) {
 }
 
 /// Writes `number` in one of the ways that a guard protects. The conditions always select the branch with that write.
-async fn send(client: &Client, lock: &Lock, number: usize, limit: Duration) -> Result<()> {
+/// Returns whether the guard held: the loss of a nested one is no error.
+async fn send(client: &Client, lock: &Lock, number: usize, limit: Duration) -> Result<bool> {
     let (put, guarded) = (Op::put(KEY, number.to_string()), Txn::new().guarded_by(lock));
     let (holds, fails) = (Compare::absent(MARKER), Compare::version(MARKER, Cmp::Greater, 0));
-    let (txn, succeeds) = match random::number(0..6) {
+    let (txn, succeeds) = match random::number(0..7) {
         0 => (guarded.then(put), true),
         1 => (guarded.when(holds).then(put), true),
         2 => (guarded.when(holds).then(put).otherwise(Op::get(MARKER)), true),
         3 => (guarded.when(holds).then(put).otherwise(Op::put(KEY, WRONG)), true),
         4 => (guarded.when(fails).then(Op::put(KEY, WRONG)).otherwise(put), false),
+        5 => (Txn::new().when(fails).otherwise(Op::Txn(guarded.then(put))), false),
         _ => {
             let options = PutOptions { timeout: Some(limit), ..PutOptions::default() };
-            return lock.put_with(KEY, number.to_string(), options).await.map(drop);
+            return lock.put_with(KEY, number.to_string(), options).await.map(|_| true);
         }
     };
     let result = client.kv().with_timeout(limit).commit(txn).await?;
     if result.succeeded != succeeds {
         report_violation(format!("the guarded write {number} reports the opposite of its own condition"));
     }
-    Ok(())
+    Ok(!matches!(&result.results[..], [OpResult::Txn(nested)] if !nested.succeeded))
 }
