@@ -13,6 +13,8 @@ pub(crate) use self::key_index::KeyIndex;
 pub(crate) use self::list::PathList;
 pub(crate) use self::search::{Node, value_at};
 use super::letter_case::Matching;
+use crate::base::error::printable;
+use crate::base::secrets::{contains_password, is_secret_name};
 
 /// The steps from the top of a document to a value. `Debug` prints it in quotes.
 #[derive(Clone, Default, PartialEq, Eq)]
@@ -30,6 +32,15 @@ impl Path {
     /// The path with these keys.
     pub(crate) fn of(keys: impl IntoIterator<Item = impl Into<String>>) -> Self {
         Self(keys.into_iter().map(|key| Step { name: key.into(), is_index: false }).collect())
+    }
+
+    /// As [`Path::of`], for a message. The keys of a map of secrets may be secrets too.
+    pub(crate) fn without_secrets(keys: &[&str]) -> Self {
+        let last_shown = keys.iter().position(|key| is_secret_name(key)).unwrap_or(keys.len());
+        Self::of(keys.iter().enumerate().map(|(at, key)| match at > last_shown || contains_password(key) {
+            true => "***".to_owned(),
+            false => printable(key.as_bytes()),
+        }))
     }
 
     /// Reads any text. Quotes, brackets and backslashes that have no meaning where they are belong to the name.

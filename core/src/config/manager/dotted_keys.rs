@@ -3,7 +3,6 @@
 //! `set` and `unset` of the section must change them too, or they would override the result.
 
 use super::merge::{merge, with_key_spelling_of};
-use super::similar_names::without_secrets;
 use crate::config::declared_names::Names;
 use crate::config::letter_case::Matching;
 use crate::config::path::{KeyIndex, Node, Path, value_at};
@@ -84,7 +83,7 @@ impl Parts {
                 return Err(format!(
                     "this would remove {}, which is read as a part of the section: change single values instead, unset \
                      that key first, or add it to the defaults if it is an entry of its own",
-                    without_secrets(&keys.iter().map(String::as_str).collect::<Vec<_>>())
+                    Path::without_secrets(&keys.iter().map(String::as_str).collect::<Vec<_>>())
                 ));
             }
             document.replace_entry(keys, value);

@@ -7,7 +7,6 @@ use std::sync::Arc;
 use super::merge::with_key_spelling_of;
 use super::setup::Settings;
 use super::shared_state::{ActiveConfig, SharedState};
-use super::similar_names::without_secrets;
 use super::spellings::{self, Pair};
 use super::unused_names::{Slip, UnusedNames};
 use crate::base::escape::escape;
@@ -110,5 +109,5 @@ fn slip_warnings(source: &dyn Source, document: &RawMap, slips: &[Slip]) -> Vec<
 }
 
 fn shown(keys: &[String]) -> String {
-    format!("{:?}", without_secrets(&keys.iter().map(String::as_str).collect::<Vec<_>>()))
+    format!("{:?}", Path::without_secrets(&keys.iter().map(String::as_str).collect::<Vec<_>>()))
 }

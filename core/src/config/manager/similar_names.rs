@@ -5,8 +5,6 @@ use std::collections::BTreeMap;
 
 use super::layers::Stack;
 use super::merge::{MAX_SPELLINGS, with_key_spelling_of};
-use crate::base::error::printable;
-use crate::base::secrets::{contains_password, is_secret_name};
 use crate::config::letter_case::{Matching, normalize_name};
 use crate::config::path::{Node, Path, value_at};
 use crate::config::raw_value::{Entries, RawMap};
@@ -28,7 +26,7 @@ pub(super) fn warnings(merged: &RawMap, stack: impl FnOnce() -> Stack) -> Vec<St
             && [[true, false], [false, true]].into_iter().all(has_layer_with)
             && !has_layer_with([true, true])
         {
-            let [one, other] = paths.map(|keys| without_secrets(&keys));
+            let [one, other] = paths.map(|keys| Path::without_secrets(&keys));
             warnings.push(format!(
                 "{one:?} and {other:?} come from different layers and stay two entries: spell them alike if one should \
                  override the other"
@@ -54,13 +52,4 @@ fn for_each_pair<'a>(entries: &'a Entries, keys: &mut Vec<&'a str>, found: &mut 
             keys.pop();
         }
     }
-}
-
-/// The keys of a map of secrets may be secrets too.
-pub(super) fn without_secrets(keys: &[&str]) -> Path {
-    let last_shown = keys.iter().position(|key| is_secret_name(key)).unwrap_or(keys.len());
-    Path::of(keys.iter().enumerate().map(|(at, key)| match at > last_shown || contains_password(key) {
-        true => "***".to_owned(),
-        false => printable(key.as_bytes()),
-    }))
 }

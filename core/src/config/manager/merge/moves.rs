@@ -5,8 +5,7 @@
 
 use super::{Level, dotted_under, has_no_values};
 use crate::config::letter_case::normalize_name;
-use crate::config::manager::similar_names::without_secrets;
-use crate::config::path::Node;
+use crate::config::path::{Node, Path};
 use crate::config::raw_value::{Move, RawMap, RawValue};
 
 impl Level<'_, '_> {
@@ -62,7 +61,7 @@ fn first_refusal<'a>(map: &'a RawMap, keys: &mut Vec<&'a str>) -> Option<String>
             }
         };
         keys.push(key);
-        let path = without_secrets(keys);
+        let path = Path::without_secrets(keys);
         return Some(format!(
             "{path}: this map {why} as that layer does, or give that layer this name with the value {{}}"
         ));
