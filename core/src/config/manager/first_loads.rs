@@ -4,14 +4,18 @@
 //! a path, and saves the defaults.
 
 use std::future::pending;
+use std::time::Duration;
 
 use futures_util::future::join_all;
 
-use super::engine::{MAX_PAUSE, MIN_PAUSE};
 use super::shared_state::SharedState;
 use super::storage::Purpose;
 use crate::base::error::Result;
 use crate::base::time::{Backoff, Deadline};
+
+/// How long to wait before an unreachable source is read again.
+pub(super) const MIN_PAUSE: Duration = Duration::from_millis(100);
+pub(super) const MAX_PAUSE: Duration = Duration::from_secs(5);
 
 pub(super) struct FirstLoads {
     /// The indexes of the sources.
