@@ -117,6 +117,41 @@ def test_a_set_of_an_inherited_value_names_the_anchor(tmp_path):
     assert file.read_text() == text
 
 
+COMMON = "common: &common\n  pool: 5\n  port: 1\n"
+
+
+@pytest.mark.parametrize(
+    ("before", "path", "after"),
+    [
+        ("shop: *common  # in step\nz: 1\n", "shop.pool", "shop:  # in step\n  <<: *common\n  pool: 9\nz: 1\n"),
+        ("shop: *common", "shop.new", "shop:\n  <<: *common\n  new: 9"),
+        ("shop:  # below\n    *common\n", "shop.pool", "shop:  # below\n    <<: *common\n    pool: 9\n"),
+        ("all: {shop: *common}\n", "all.shop.pool", "all: {shop: {<<: *common, pool: 9}}\n"),
+        ("all:\n- *common\n", "all.0.pool", "all:\n- {<<: *common, pool: 9}\n"),
+    ],
+)
+def test_after_a_set_below_an_alias_the_other_values_are_still_inherited(tmp_path, before, path, after):
+    file = tmp_path / "shop.yaml"
+    file.write_text(COMMON + before)
+    config.Manager("shop", {}, path=tmp_path).set(path, 9)
+    assert file.read_text() == COMMON + after
+
+
+def test_a_value_below_an_alias_is_only_removed_with_that_of_the_anchor(tmp_path):
+    file, text = tmp_path / "shop.yaml", COMMON + "shop: *common\n"
+    file.write_text(text)
+    manager = config.Manager("shop", {}, path=tmp_path)
+    for path in "shop.pool", "common.pool":
+        with pytest.raises(InvalidArgumentError, match="anchor in line 1"):
+            manager.unset(path)
+    with pytest.raises(InvalidArgumentError, match="anchor in line 1"):
+        manager.set("common.pool", 9)
+    assert file.read_text() == text
+    manager.update(lambda _: {"common": {"port": 1}, "shop": {"port": 1}})
+    assert file.read_text() == text.replace("  pool: 5\n", "")
+    assert manager.set("shop", {"host": "a"})["shop"] == {"host": "a"}
+
+
 def test_a_save_fails_at_its_timeout_while_the_directory_is_locked(tmp_path):
     (tmp_path / "shop.yaml").write_text("port: 1\n")
     directory = os.open(tmp_path, os.O_RDONLY)

@@ -244,6 +244,9 @@ impl<'a> Editor<'a> {
             (Kind::Map(_), Some((old, new)), _) if !new.is_empty() && !old.is_empty() => {
                 self.edit_map(slot.node, slot.content_start, old, new)
             }
+            (Kind::Alias(_), Some((old, new)), _) if self.merge_keys == MergeKeys::Keep => {
+                self.override_alias(slot, old, new, column, in_brackets)
+            }
             (Kind::List(_), _, Some((old, new))) if !new.is_empty() && !old.is_empty() => {
                 self.edit_list(slot.node, slot.content_start, old, new)
             }

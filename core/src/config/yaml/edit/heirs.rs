@@ -1,9 +1,11 @@
-//! Finds the edits that would rewrite the heirs of an anchor: its aliases, and the maps that merge it with `<<`.
+//! Keeps edits from rewriting the heirs of an anchor: its aliases, and the maps that merge it with `<<`.
 
 use std::collections::BTreeSet;
 
 use super::EditError;
 use super::editor::Editor;
+use super::slots::Slot;
+use crate::config::raw_value::Entries;
 use crate::config::yaml::read::{Kind, MAX_NODES, Node, Tree};
 
 /// What an edit does if a change would also reach values that are to stay.
@@ -16,6 +18,45 @@ pub(crate) enum Heirs {
 }
 
 impl Editor<'_> {
+    /// Turns the alias of a map into a `<<` with the changed entries, so that the others are still inherited. None if
+    /// no entry stays. An entry cannot be removed this way: unless the anchor loses it too, the next pass fails.
+    pub(super) fn override_alias(
+        &mut self,
+        slot: &Slot<'_>,
+        old: &Entries,
+        new: &Entries,
+        column: usize,
+        in_brackets: bool,
+    ) -> Option<()> {
+        let mut changed = new.clone();
+        changed.retain(|name, value| !old.get(name).is_some_and(|old| value.has_same_value_and_text(old)));
+        if changed.len() == new.len() {
+            return None;
+        }
+        let span = slot.value_start..slot.end;
+        let alias = &self.text[span.clone()];
+        if changed.is_empty() {
+            // The alias counts as replaced, which `check_heirs_stay` looks for.
+            self.replace_range(span, alias);
+        } else if in_brackets || slot.map_key.is_none() {
+            let entries = changed.iter().map(|(name, value)| self.entry_in_brackets(Some(name), value, ""));
+            self.replace_range(span, format!("{{<<: {alias}, {}}}", entries.collect::<Vec<_>>().join(", ")));
+        } else {
+            let is_below = self.begins_line(span.start);
+            let column = if is_below { self.column(span.start) } else { column + self.layout.indent_width };
+            let mut lines = self.layout.format_entries(&changed, column);
+            if is_below {
+                self.replace_range(span, format!("<<: {alias}"));
+            } else {
+                self.replace_range(slot.after_indicator..span.end, "");
+                lines.insert_str(0, &format!("{:column$}<<: {alias}\n", ""));
+            }
+            let below = self.next_line_start(slot.end);
+            self.replace_range(below..below, lines);
+        }
+        Some(())
+    }
+
     /// Fails if an alias would lose its anchor. While `is_undoing` the effects of earlier changes, also if an alias
     /// would be replaced, or an inherited value be overridden. The error has the lines of `original`.
     pub(super) fn check_heirs_stay(&self, original: &str, is_undoing: bool) -> Result<(), EditError> {
