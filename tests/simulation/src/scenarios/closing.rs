@@ -81,7 +81,10 @@ pub(super) async fn run(world: World) {
 async fn lead(client: Client, ttl: Duration, begun: mpsc::UnboundedSender<Arc<Leadership>>) -> Result<(), ErrorKind> {
     let work = |leadership: Arc<Leadership>| {
         begun.send(Arc::clone(&leadership)).expect("the scenario runs");
-        async move { ControlFlow::Break(leadership.lost().await) }
+        async move {
+            leadership.lost().await;
+            ControlFlow::Break(())
+        }
     };
     client.run_as_leader(KEY, "alice", ttl, work).await.map_err(|error| error.kind())
 }
