@@ -27,8 +27,8 @@ fn start_in_new_folder(endpoint: &str, interpreter: &Path, code: &str) -> (Agent
     (Agent::spawn_command(command), folder)
 }
 
-/// `interpreter` runs `program` with `-c`.
-async fn assert_it_can_be_drained(interpreter: &Path, program: &str) {
+/// `interpreter` runs `program` with `-c`. A manager refuses a single id in place of the list, and the script takes it.
+async fn assert_it_can_be_drained(interpreter: &Path, program: &str, takes_a_single_id: bool) {
     let server = Server::plain().await;
     let (client, proxy) = (client_of(&server).await, Proxy::start(server.address()));
     let start = |interpreter: &Path, code: &str| start_in_new_folder(&proxy.endpoint(), interpreter, code);
@@ -64,7 +64,7 @@ async fn assert_it_can_be_drained(interpreter: &Path, program: &str) {
     for without_ids in [
         "gocore-etcd config set billing-drained ids '[]'",
         "echo 'ids:' | gocore-etcd config import billing-drained -",
-        "echo 'ids: 7' | gocore-etcd config import billing-drained -",
+        "echo 'ids: null' | gocore-etcd config import billing-drained -",
         "gocore-etcd config unset billing-drained ids",
         "gocore-etcd config delete billing-drained",
     ] {
@@ -73,8 +73,12 @@ async fn assert_it_can_be_drained(interpreter: &Path, program: &str) {
         drain("[billing-1]").await;
         until_listed(&["billing-10", "billing-2"]).await;
     }
-    run("echo 'ids: billing-10' | gocore-etcd config import billing-drained -").await;
-    until_listed(&["billing-1", "billing-2"]).await;
+    if takes_a_single_id {
+        run("echo 'ids: 7' | gocore-etcd config import billing-drained -").await;
+        until_listed(&["billing-1", "billing-10", "billing-2"]).await;
+        run("echo 'ids: billing-10' | gocore-etcd config import billing-drained -").await;
+        until_listed(&["billing-1", "billing-2"]).await;
+    }
 }
 
 #[tokio::test]
@@ -82,13 +86,18 @@ async fn a_program_stays_drained_after_its_restart_and_an_outage_changes_nothing
     needs!(Python);
     let python = Python::with_package().unwrap_or_else(|why| panic!("{why:#}"));
     let program = block("python", "billing-drained").replace("background=", "ttl=60, background=");
-    assert_it_can_be_drained(python.path(), &program).await;
+    assert_it_can_be_drained(python.path(), &program, /* takes_a_single_id */ false).await;
 }
 
 #[tokio::test]
 async fn a_registered_command_stays_drained_after_its_restart_and_an_outage_changes_nothing() {
     let quickly = "--ttl 60s --check-interval 1s --check-failures 1 -- sleep 1000";
-    assert_it_can_be_drained(Path::new("sh"), &SCRIPT.replace("-- ./billing", quickly)).await;
+    assert_it_can_be_drained(
+        Path::new("sh"),
+        &SCRIPT.replace("-- ./billing", quickly),
+        /* takes_a_single_id */ true,
+    )
+    .await;
 }
 
 #[tokio::test]
