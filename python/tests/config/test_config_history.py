@@ -34,7 +34,7 @@ def test_a_wrong_save_is_undone_and_a_manager_follows(api, client, until):
     with pytest.raises(ConflictError, match="version 4 is itself a rollback"):
         source.rollback()
     until(lambda: manager.get() == {"port": 80, "zip": "01234"})
-    manager.write({"port": 81, "zip": "01234"})
+    manager.set("port", 81)
     manager.stop_watch()
     assert [each.action for each in source.history()][1:] == ["save", "rollback to version 2", "save"]
     source.forget_history()

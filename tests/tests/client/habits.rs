@@ -84,8 +84,8 @@ async fn streams_return_the_changes_and_end_when_the_client_is_closed() {
         (shown(client.service_view("api").unwrap().changes().into_stream()), "api-1"),
         (shown(client.candidacy("boss", "me", TTL).unwrap().into_stream()), "Leading"),
         (shown(client.observe("boss").unwrap().into_stream()), "\"me\""),
-        (shown(source.watch().unwrap().into_stream()), "green"),
-        (shown(Source::watch(&source).unwrap().into_stream()), "green"),
+        (shown(source.watch().unwrap().into_stream()), "values: 1"),
+        (shown(Source::watch(&source).unwrap().into_stream()), "values: 1"),
         (shown(registration.changes().into_stream()), "Registered"),
     ];
     for (stream, expected) in &mut streams {

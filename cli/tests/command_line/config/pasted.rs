@@ -4,7 +4,6 @@ use std::fs::{self, File};
 use std::path::Path;
 
 use gocore_etcd_core::config::Manager;
-use gocore_etcd_tests::Log;
 use serde_json::{Value, json};
 use tokio::process::Command;
 
@@ -79,17 +78,14 @@ async fn the_advice_about_a_name_with_a_dot_gives_both_loggers_their_level() {
     shell.config(&["set", "shop", "levels.sql.engine", "INFO"], 0).await;
     let mut expected = json!({"sql": "ERROR", "sql.engine": "INFO", "r&d": "ERROR"});
     for name in ["sql.pool", "r&d.web.access"] {
-        let log = Log::capture("gocore_etcd_core::config=warn");
         shell.config(&["set", "shop", &format!("levels.{name}"), "DEBUG"], 0).await;
-        assert_eq!(levels().await, levels().await);
-        let [warning] = &log.lines(&["WARN"])[..] else { panic!("{}", log.text()) };
-        paste(&shell, &format!("gocore-etcd config unset shop {}", between(warning, "unset` the path ", ", and")))
+        let refusal = &manager.read().await.unwrap_err().to_string();
+        paste(&shell, &format!("gocore-etcd config unset shop {}", between(refusal, "unset` the path ", ", and")))
             .await;
         assert_eq!(levels().await, expected, "the file's level applies again");
-        paste(&shell, &format!("gocore-etcd config set shop {} DEBUG", between(warning, "`config set` ", " ("))).await;
+        paste(&shell, &format!("gocore-etcd config set shop {} DEBUG", between(refusal, "`config set` ", " ("))).await;
         expected[name] = "DEBUG".into();
         assert_eq!(levels().await, expected);
-        assert_eq!(log.lines(&["WARN"]).len(), 1, "{}", log.text());
     }
     shell.config(&["unset", "shop", "levels.sql.engine"], 0).await;
     expected["sql.engine"] = "WARNING".into();

@@ -94,14 +94,24 @@ static void test_watch(gocore_etcd_client *client)
     end_subscription(subscription, &record);
 }
 
+/* As record_result, but the revision after a failure is -1. */
+static void record_revision(struct record *record, gocore_etcd_status status, int64_t revision, char *json,
+                            gocore_etcd_error *err)
+{
+    CHECK((err == NULL) == (status == GOCORE_ETCD_STATUS_OK) && gocore_etcd_error_status(err) == status);
+    CHECK(err == NULL || (json == NULL && revision == -1));
+    record_call(record, (int)status, revision, json, gocore_etcd_error_message(err));
+    gocore_etcd_error_free(err);
+}
+
 static void on_loaded(void *user_data, gocore_etcd_status status, char *json, int64_t revision, gocore_etcd_error *err)
 {
-    record_result(user_data, status, revision, json, err);
+    record_revision(user_data, status, revision, json, err);
 }
 
 static void on_saved(void *user_data, gocore_etcd_status status, int64_t revision, gocore_etcd_error *err)
 {
-    record_result(user_data, status, revision, NULL, err);
+    record_revision(user_data, status, revision, NULL, err);
 }
 
 static void test_async_load_and_save(gocore_etcd_client *client)

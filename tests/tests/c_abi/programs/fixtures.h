@@ -301,6 +301,15 @@ static inline gocore_etcd_config_snapshot *a_config_snapshot(gocore_etcd_client 
     return snapshot;
 }
 
+static inline gocore_etcd_config_key_listing *a_config_key_listing(gocore_etcd_client *client)
+{
+    gocore_etcd_config_snapshot *snapshot = a_config_snapshot(client);
+    gocore_etcd_config_key_listing *keys;
+    EXPECT(OK, gocore_etcd_config_snapshot_get_keys(snapshot, "", &keys, &err));
+    gocore_etcd_config_snapshot_free(snapshot);
+    return keys;
+}
+
 static inline int32_t load_nothing(void *user_data, gocore_etcd_config_draft *draft, char *why, size_t why_len)
 {
     (void)user_data, (void)draft, (void)why, (void)why_len;

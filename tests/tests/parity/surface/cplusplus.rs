@@ -61,7 +61,8 @@ fn declared_class(line: &str) -> Option<(String, bool)> {
         let own_name = rest.split([' ', ':']).next().unwrap_or_default().to_owned();
         return is_class.then(|| (derived_class.unwrap_or(own_name), false));
     }
-    let name = head.strip_prefix("struct ")?.split([' ', ':']).next()?;
+    // A specialization of a template of the standard library has no name of ours.
+    let name = head.strip_prefix("struct ").filter(|rest| !rest.starts_with("std::"))?.split([' ', ':']).next()?;
     Some((name.to_owned(), true))
 }
 
