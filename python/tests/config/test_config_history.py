@@ -36,7 +36,7 @@ def test_a_wrong_save_is_undone_and_a_manager_follows(api, client, until):
     until(lambda: manager.get() == {"port": 80, "zip": "01234"})
     manager.set("port", 81)
     manager.stop_watch()
-    assert [each.action for each in source.history()][1:] == ["save", "rollback to version 2", "save"]
+    assert [each.action for each in source.history()][1:] == ["save", "rollback to version 2", "set port"]
     source.forget_history()
     assert source.history() == []
     with pytest.raises(InvalidArgumentError, match="to_revision"):
