@@ -67,7 +67,7 @@ def test_an_accepted_break_passes(new: Tree) -> None:
     edit(new, "python/gocore_etcd/lock.py", "def contenders", "def waiters")
     with (new.root / SETTINGS).open("a") as settings:
         settings.write('[[accepted]]\npart = "python"\npattern = ".*contenders: .* removed"\nreason = "A test."')
-    assert command("python", new) == (0, ["python 0.15.0: ok (1 accepted)"])
+    assert command("python", new) == (0, ["python 0.15.0: ok (2 accepted)"])
 
 
 def test_a_missing_tool_fails(new: Tree) -> None:
