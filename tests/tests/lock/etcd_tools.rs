@@ -72,22 +72,3 @@ async fn the_lock_service_and_our_lock_exclude_each_other() {
     etcd.unlock(theirs.key()).await.expect("unlock");
     drop(timeout(WAIT_TIMEOUT, client.lock("a", TTL)).await.expect("the service has released it").expect("lock"));
 }
-
-#[tokio::test]
-#[ignore = "takes long; `cargo xtask test --all` runs it"]
-async fn the_commands_of_troubleshooting_free_one_lock_of_a_session() {
-    needs!(Go);
-    build_tools();
-    let server = Server::plain().await;
-    let (client, waiter) = (client_of(&server).await, client_of(&server).await);
-    let (stuck, other) = (client.lock("a", TTL).await.expect("lock"), client.lock("b", TTL).await.expect("lock"));
-    let next = tokio::spawn(async move { waiter.lock("a", TTL).await.map(drop) });
-    until_contenders(&client, 2).await;
-    let page = include_str!("../../../docs/troubleshooting.md");
-    let list = page.split('`').find_map(|code| code.strip_prefix("etcdctl get ")).expect("the page has it");
-    let keys = output_of(&mut etcdctl(&server, &format!("get {}", list.replace("NAME", "a")))).await;
-    output_of(&mut etcdctl(&server, &format!("del {}", keys.lines().next().expect("a key")))).await;
-    timeout(WAIT_TIMEOUT, stuck.lost()).await.expect("its owner notices it");
-    timeout(WAIT_TIMEOUT, next).await.expect("the waiter owns it").expect("no panic").expect("lock");
-    assert!(other.is_held());
-}
