@@ -2,7 +2,7 @@
 #ifndef GOCORE_ETCD_CLUSTER_HPP
 #define GOCORE_ETCD_CLUSTER_HPP
 
-#include "member_listing.hpp"
+#include "cluster/member_listing.hpp"
 #include "subscription.hpp"
 
 #if __cplusplus >= 201703L

@@ -3,8 +3,8 @@
 #ifndef GOCORE_ETCD_CONFIG_SOURCE_HPP
 #define GOCORE_ETCD_CONFIG_SOURCE_HPP
 
-#include "config_custom_source.hpp"
-#include "config_version.hpp"
+#include "config_source/custom_source.hpp"
+#include "config_source/version.hpp"
 #include "subscription.hpp"
 
 #include <optional>

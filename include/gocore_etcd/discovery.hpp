@@ -2,8 +2,8 @@
 #ifndef GOCORE_ETCD_DISCOVERY_HPP
 #define GOCORE_ETCD_DISCOVERY_HPP
 
-#include "service_event.hpp"
-#include "service_view.hpp"
+#include "discovery/service_event.hpp"
+#include "discovery/service_view.hpp"
 
 #if __cplusplus >= 201703L
 GOCORE_ETCD_BEGIN

@@ -2,16 +2,16 @@
 #ifndef GOCORE_ETCD_KV_HPP
 #define GOCORE_ETCD_KV_HPP
 
-#include "entry.hpp"
-#include "kv_view.hpp"
-#include "presence.hpp"
-#include "previous.hpp"
-#include "publish.hpp"
-#include "put.hpp"
-#include "range.hpp"
-#include "txn.hpp"
-#include "txn_result.hpp"
-#include "watch.hpp"
+#include "common/put.hpp"
+#include "kv/entry.hpp"
+#include "kv/presence.hpp"
+#include "kv/previous.hpp"
+#include "kv/publish.hpp"
+#include "kv/range.hpp"
+#include "kv/txn.hpp"
+#include "kv/txn_result.hpp"
+#include "kv/view.hpp"
+#include "kv/watch.hpp"
 
 #include <optional>
 

@@ -2,8 +2,8 @@
 #ifndef GOCORE_ETCD_LEASE_HPP
 #define GOCORE_ETCD_LEASE_HPP
 
-#include "leases.hpp"
-#include "lock_like.hpp"
+#include "common/lock_like.hpp"
+#include "lease/leases.hpp"
 
 #include <optional>
 

@@ -14,13 +14,19 @@ use crate::header::{assert_compiles, declarations, header};
 /// The name of the slow tests that run no program, among those that were not run.
 const COMPILER_CHECKS: &str = "what compilers make of the C++ headers";
 
-/// The parts of `gocore_etcd.hpp`, by the names with which a program may include them.
+/// The parts of `gocore_etcd.hpp`, by their paths below `include`.
 fn parts() -> Vec<String> {
-    let dir = root().join("include/gocore_etcd");
-    let files = fs::read_dir(&dir).expect("the parts").map(|entry| entry.expect("a file").file_name());
-    let mut parts: Vec<_> = files.map(|name| format!("gocore_etcd/{}", name.to_string_lossy())).collect();
+    let mut parts = Vec::new();
+    let mut folders = vec!["gocore_etcd".to_owned()];
+    while let Some(folder) = folders.pop() {
+        for entry in fs::read_dir(root().join("include").join(&folder)).expect("the parts") {
+            let entry = entry.expect("a file");
+            let found = if entry.path().is_dir() { &mut folders } else { &mut parts };
+            found.push(format!("{folder}/{}", entry.file_name().to_string_lossy()));
+        }
+    }
     parts.sort_unstable();
-    assert!(parts.len() > 10, "{parts:?}");
+    assert!(parts.len() > 50, "{parts:?}");
     parts
 }
 
@@ -67,7 +73,7 @@ fn the_inline_namespace_has_the_minor_version() {
     }
 }
 
-/// The rule stands above `Handle` in handle.hpp.
+/// The rule stands above `Handle` in common/handle.hpp.
 #[test]
 fn a_program_with_one_lock_compiles_no_containers_that_it_can_do_without() {
     if skips_long_test_outside_ci(COMPILER_CHECKS) {
@@ -304,11 +310,21 @@ fn an_older_standard_than_cplusplus_17_gets_one_error() {
 }
 
 #[test]
-fn the_one_header_includes_every_part() {
+fn the_one_header_lists_the_headers_outside_the_folders_and_includes_every_part() {
     let whole = read("gocore_etcd.hpp");
-    let included: Vec<_> =
-        whole.lines().filter_map(|line| line.strip_prefix("#include \"")?.strip_suffix('"')).collect();
-    assert_eq!(included, parts());
+    let listed: Vec<_> = whole.lines().filter_map(|line| line.strip_prefix("#include \"")?.strip_suffix('"')).collect();
+    let outside_folders: Vec<_> = parts().into_iter().filter(|part| part.matches('/').count() == 1).collect();
+    assert_eq!(listed, outside_folders);
+
+    needs!(Cplusplus);
+    let mut command = compiler("g++", "c++17");
+    command.arg("-MM").arg(root().join("include/gocore_etcd.hpp"));
+    let rule = String::from_utf8(run_successfully(command).stdout).expect("text");
+    let included: HashSet<_> = rule.split_whitespace().filter_map(|path| fs::canonicalize(path).ok()).collect();
+    for part in parts() {
+        let path = fs::canonicalize(root().join("include").join(&part)).expect("a header");
+        assert!(included.contains(&path), "{part} is not included");
+    }
 }
 
 /// The functions of a header: the name, the declaration, and whether the function needs exceptions.

@@ -120,6 +120,7 @@ fn everything_is_installed_where_the_tools_look_for_it() {
         "include/gocore_etcd.hpp",
         "include/gocore_etcd_cdef.h",
         "include/gocore_etcd/lock.hpp",
+        "include/gocore_etcd/lock/job.hpp",
     ];
     for file in files {
         assert!(prefix.join(file).is_file(), "{file}");

@@ -7,18 +7,19 @@ from mkdocs.exceptions import PluginError
 from .reference import Reference, table
 
 # Patterns for the names of the pages, in the order in which they are shown. The first that matches counts.
+# The page of a C++ header in a folder is named after both: kv-txn for kv/txn.hpp.
 _PAGES = {
     "Client": (
         "client config configuration *error* duration *cancel* handles subscription* dispatch* closing* log version"
     ),
-    "Keys and watches": "keys* kv* entr* put range* pages presence previous* watch*",
-    "Transactions": "*transactions txn* guards",
-    "Leases and published keys": "*lease* publish* publication",
-    "Locks and jobs": "lock* held contenders loss* jobs",
-    "Elections": "election* leader* candidacy",
-    "Services": "services descriptor registry *registration* discovery service*",
-    "Settings and documents": "config*manager config*",
-    "Cluster": "cluster member* raw*",
+    "Keys and watches": "keys* kv *entr* common-put *range* pages *presence *previous* kv-view *watch*",
+    "Transactions": "*transactions kv-txn* guards",
+    "Leases and published keys": "lease *lease* *publish* *publication",
+    "Locks and jobs": "lock lock* common-lock_like common-held contenders *loss* jobs",
+    "Elections": "election election* leader* candidacy",
+    "Services": "services descriptor registry registry* *registration* discovery discovery* service*",
+    "Settings and documents": "config*manager config_manager* config_source config*",
+    "Cluster": "cluster cluster* member* raw*",
 }
 
 

@@ -31,14 +31,17 @@ def read(header: Path) -> Reference:
     reference = Reference("C++", "cpp", source="include/gocore_etcd.hpp", item_sources=("include/",))
     declarations = list(_public(headers.parse(header, "-xc++", "-std=c++17"), ["gocore", "etcd"]))
     writer = _Writer(reference, {each.spelling: each for each in declarations if each.kind in _CLASSES})
+    by_file: dict[Path, list[Cursor]] = {}
+    for declaration in declarations:
+        by_file.setdefault(_file(declaration), []).append(declaration)
     pages = {}
-    for path in sorted({Path(each.location.file.name).resolve() for each in declarations}):
-        page, opening = f"{path.stem}.md", _opening(path)
-        blocks = [f"# {path.name}", headers.markdown(opening, "cpp")]
-        in_file = [each for each in declarations if Path(each.location.file.name).name == path.name]
+    for path, in_file in sorted(by_file.items()):
+        title, opening = _title(path), _opening(path)
+        page = title.removesuffix(".hpp").replace("/", "-") + ".md"
+        blocks = [f"# {title}", headers.markdown(opening, "cpp")]
         for overloads in _by_name(in_file).values():
             blocks += writer.item(overloads, page)
-        pages[page] = (path.name, "\n\n".join(blocks))
+        pages[page] = (title, "\n\n".join(blocks))
         reference.summaries[page] = escape(first_sentence(opening))
 
     rules = headers.markdown(_opening(header).split("\n\n", maxsplit=1)[-1], "cpp")
@@ -113,7 +116,7 @@ class _Writer:
             for each in filter(str.isidentifier, functions):
                 self.reference.names.setdefault(f"gocore::etcd::{name}::{each}", f"{owner}::{each}")
             links = ", ".join(f"`{owner}::{each}`{{.ref}}" for each in functions if each != base)
-            rows += [(Path(self.classes[base].location.file.name).name, links)] if links else []
+            rows += [(_title(_file(self.classes[base])), links)] if links else []
         return [table(("from", "further functions"), rows)] if rows else []
 
 
@@ -129,6 +132,15 @@ def _public(scope: Cursor, namespaces: list[str]) -> Iterator[Cursor]:
             is_only_announced = cursor.kind in _CLASSES and not cursor.is_definition()
             if not is_only_announced:
                 yield cursor
+
+
+def _file(cursor: Cursor) -> Path:
+    return Path(cursor.location.file.name).resolve()
+
+
+def _title(header: Path) -> str:
+    """Return the path below include/gocore_etcd, such as `kv/txn.hpp`."""
+    return f"{header.parent.name}/{header.name}" if header.parents[1].name == "gocore_etcd" else header.name
 
 
 def _members(cursor: Cursor) -> list[Cursor]:

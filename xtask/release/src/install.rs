@@ -86,14 +86,22 @@ fn examples(workspace: &Path) -> Result<Vec<PathBuf>> {
     Ok(examples)
 }
 
-/// The two C headers, `gocore_etcd.hpp` and the files that it includes.
+/// The two C headers, `gocore_etcd.hpp` and the files that it includes, relative to `include`.
 fn headers(include: &Path) -> Result<Vec<String>> {
-    let parts = include.join("gocore_etcd");
     let mut headers = ["gocore_etcd.h", "gocore_etcd_cdef.h", "gocore_etcd.hpp"].map(str::to_owned).to_vec();
-    let entries = fs::read_dir(&parts).with_context(|| parts.display().to_string())?;
-    for entry in entries {
-        let name = entry.with_context(|| parts.display().to_string())?.file_name();
-        headers.push(format!("gocore_etcd/{}", name.to_string_lossy()));
+    let mut folders = vec!["gocore_etcd".to_owned()];
+    while let Some(folder) = folders.pop() {
+        let dir = include.join(&folder);
+        let dir_name = || dir.display().to_string();
+        for entry in fs::read_dir(&dir).with_context(dir_name)? {
+            let entry = entry.with_context(dir_name)?;
+            let name = format!("{folder}/{}", entry.file_name().to_string_lossy());
+            if entry.path().is_dir() {
+                folders.push(name);
+            } else {
+                headers.push(name);
+            }
+        }
     }
     headers.sort_unstable();
     Ok(headers)
