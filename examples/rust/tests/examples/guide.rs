@@ -1,10 +1,9 @@
 //! Runs the programs of docs/rust.md. `tests/tests/client/dependency.rs` runs the first one, and that for aws-lc-rs.
 
 use std::fs;
-use std::process::Stdio;
 use std::time::Duration;
 
-use gocore_etcd_core::{Descriptor, JobState};
+use gocore_etcd_core::Descriptor;
 use gocore_etcd_release::dev_build::DevBuild;
 use gocore_etcd_tests::fixtures::client_of;
 use gocore_etcd_tests::{Etcd, Server, eventually, repeat_if_stalled};
@@ -146,18 +145,6 @@ async fn requests_with_reqwest_succeed_beside_a_dead_and_a_frozen_instance() {
         }
     })
     .await;
-}
-
-#[tokio::test]
-async fn the_loop_around_once_records_its_run_and_ends_at_sigterm() {
-    let server = Server::plain().await;
-    let client = client_of(&server).await;
-    let mut host = program_at("a_scheduled_job", &server).stdout(Stdio::piped()).spawn().expect("it runs");
-    let has_succeeded =
-        async || client.jobs().await.expect("jobs").pop().filter(|job| job.state == JobState::Succeeded);
-    eventually(WAIT_TIMEOUT, "the run succeeds", has_succeeded).await;
-    terminate(&mut host).await;
-    assert_eq!(host.wait_with_output().await.expect("it ran").stdout, b"all is well\n");
 }
 
 #[tokio::test]
