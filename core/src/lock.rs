@@ -134,6 +134,10 @@ impl Client {
     /// No contender overtakes a writer, so a reader that asks for the lock again can deadlock. See "Readers and
     /// semaphores" in `docs/locks.md`.
     ///
+    /// If limits differ, a contender with a higher limit can overtake one with a lower limit. Readers count as holders,
+    /// also those that have no limit themselves. Waiters with short timeouts can starve each other at an overloaded
+    /// semaphore, because each counts as ahead while it waits. Use [`Client::try_lock_with`] there.
+    ///
     /// Without waiting, it sends as many requests as [`Client::lock`]. With a limit of N up to 32, a waiter watches N
     /// predecessors, and a release makes up to N waiters read the queue. With a higher limit, each waiter watches the
     /// queue, and only the next one reads it.

@@ -139,6 +139,9 @@ class WithRegistry(ClientBase):
         If the id is in use, this registration takes it over, and the other one waits in the state CONFLICT until the
         id is free again. See "Two processes with one id" in ``docs/services.md``.
 
+        A registration replaces only the process that had the id when it first reached etcd. If a newer process has come
+        before its check passes, it waits for that one. One that its own client has replaced stays in CONFLICT.
+
         A check has also failed if it returns ``(False, …)``, a result whose ``returncode`` is a number other than 0, as
         that of ``subprocess.run``, or a response whose ``status_code`` or ``status`` is 400 or higher. Other results
         count as true or false values, also those of ``subprocess.call`` and ``getstatusoutput``, so compare an exit

@@ -234,6 +234,11 @@ impl Kv {
     /// without `--bump-revision --mark-compacted`, it can keep wrong data without a sign. See "No missed changes" in
     /// `docs/errors.md`.
     ///
+    /// A client usually notices such a restore too: after a lost connection, it checks that etcd still has the newest
+    /// put that any of its watches has seen. It can overlook a restore that has undone none of these puts, for example
+    /// only deletes. It can also do so if etcd has compacted that put's revision by then, or behind etcd's gRPC proxy,
+    /// which hides the outage.
+    ///
     /// The first watch of a client opens a stream, which later watches share. A snapshot is at most one request per
     /// 1,000 keys. Resuming at a member that lags, or after a refusal, is one request. A lost stream costs the client
     /// one read, which shows whether etcd was restored.

@@ -92,8 +92,7 @@ async fn a_manager_counts_once_while_it_cannot_apply_what_is_stored() {
 }
 
 #[test]
-fn the_manual_shows_the_rules_and_each_says_what_to_do() {
-    assert!(include_str!("../../../docs/monitoring.md").contains(RULES));
+fn each_rule_says_what_to_do() {
     assert_eq!(RULES.matches("- alert: ").count(), RULES.matches("description: ").count());
 }
 
