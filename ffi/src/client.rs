@@ -88,7 +88,7 @@ pub extern "C" fn gocore_etcd_client_connect(
 
 /// Where this client stores locks, elections, services and configurations. It is not added to your own keys.
 ///
-/// Ownership: a string that lives as long as `client`; NULL if `client` is NULL. Threads: any. Errors: none.
+/// Ownership: a string that lives as long as `client`.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_client_prefix(client: *const gocore_etcd_client) -> *const c_char {
     read_handle_or(client, std::ptr::null(), |client| client.prefix.as_ptr())
@@ -136,9 +136,6 @@ pub extern "C" fn gocore_etcd_client_below(
 }
 
 /// Whether the client is connected to etcd, as `connected` of gocore_etcd_client_status_json. Sends no request.
-///
-/// Ownership: borrows `client`; returns false if it is NULL. Threads: any; never waits. Errors: none; false in a forked
-/// child.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_client_is_connected(client: *const gocore_etcd_client) -> bool {
     read_with_signals_blocked_or(client, false, |client| {
@@ -261,16 +258,12 @@ pub extern "C" fn gocore_etcd_client_close(
 
 /// Frees a client. Objects that were made with it keep it alive; when the last of them is freed, it closes in the
 /// background. NULL is allowed.
-///
-/// Ownership: takes `client`. Threads: any; never waits. Errors: none.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_client_free(client: *mut gocore_etcd_client) {
     out::free_with_signals_blocked(client);
 }
 
 /// Frees a string that a function of this library returned to the caller. NULL is allowed.
-///
-/// Ownership: takes `text`. Threads: any. Errors: none.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_string_free(text: *mut c_char) {
     out::free_string(text);

@@ -93,15 +93,7 @@ pub extern "C" fn gocore_etcd_cluster_members(
     })
 }
 
-/// As gocore_etcd_cluster_members, without waiting: `callback` runs exactly once with the result, possibly before this
-/// returns.
-///
-/// The other parameters are those of gocore_etcd_cluster_members. Timeout and closing are as for
-/// gocore_etcd_kv_get_async.
-///
-/// Ownership: the callback owns its result and error; `user_data` is freed by `user_free` after the callback, or before
-/// this returns an error; the caller frees `*err`. Threads: any; never waits. Errors: those of
-/// gocore_etcd_kv_get_async.
+/// As gocore_etcd_cluster_members, with a callback that frees its result and error. See CALLS WITH A CALLBACK.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_cluster_members_async(
     client: *mut gocore_etcd_client,
@@ -145,15 +137,7 @@ pub extern "C" fn gocore_etcd_cluster_status(
     })
 }
 
-/// As gocore_etcd_cluster_status, without waiting: `callback` runs exactly once with the result, possibly before this
-/// returns.
-///
-/// The other parameters are those of gocore_etcd_cluster_status. Timeout and closing are as for
-/// gocore_etcd_kv_get_async.
-///
-/// Ownership: the callback owns its result and error; `user_data` is freed by `user_free` after the callback, or before
-/// this returns an error; the caller frees `*err`. Threads: any; never waits. Errors: those of
-/// gocore_etcd_kv_get_async.
+/// As gocore_etcd_cluster_status, with a callback that frees its result and error. See CALLS WITH A CALLBACK.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_cluster_status_async(
     client: *mut gocore_etcd_client,
@@ -196,15 +180,7 @@ pub extern "C" fn gocore_etcd_cluster_revision(
     })
 }
 
-/// As gocore_etcd_cluster_revision, without waiting: `callback` runs exactly once with the result, possibly before this
-/// returns.
-///
-/// The other parameters are those of gocore_etcd_cluster_revision. Timeout and closing are as for
-/// gocore_etcd_kv_get_async.
-///
-/// Ownership: the callback owns its result and error; `user_data` is freed by `user_free` after the callback, or before
-/// this returns an error; the caller frees `*err`. Threads: any; never waits. Errors: those of
-/// gocore_etcd_kv_get_async.
+/// As gocore_etcd_cluster_revision, with a callback that frees its result and error. See CALLS WITH A CALLBACK.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_cluster_revision_async(
     client: *mut gocore_etcd_client,
@@ -244,15 +220,7 @@ pub extern "C" fn gocore_etcd_cluster_compact(
     })
 }
 
-/// As gocore_etcd_cluster_compact, without waiting: `callback` runs exactly once with the result, possibly before this
-/// returns.
-///
-/// The other parameters are those of gocore_etcd_cluster_compact. Timeout and closing are as for
-/// gocore_etcd_kv_get_async.
-///
-/// Ownership: the callback owns its result and error; `user_data` is freed by `user_free` after the callback, or before
-/// this returns an error; the caller frees `*err`. Threads: any; never waits. Errors: those of
-/// gocore_etcd_kv_get_async.
+/// As gocore_etcd_cluster_compact, with a callback that frees its result and error. See CALLS WITH A CALLBACK.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_cluster_compact_async(
     client: *mut gocore_etcd_client,

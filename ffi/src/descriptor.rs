@@ -143,7 +143,7 @@ fn string_field(
 /// The name of the service. `*len` (which may be NULL) is its length.
 ///
 /// Ownership: a UTF-8 string that lives as long as `instance`. It ends with NUL, and contains further NULs only if
-/// another program has written them. NULL and 0 if `instance` is NULL. Threads: any. Errors: none.
+/// another program has written them.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_instance_name(instance: *const gocore_etcd_instance, len: *mut usize) -> *const c_char {
     string_field(instance, len, |found| Some(&found.name))
@@ -151,7 +151,7 @@ pub extern "C" fn gocore_etcd_instance_name(instance: *const gocore_etcd_instanc
 
 /// The id of the instance within the service. `*len` (which may be NULL) is its length.
 ///
-/// Ownership: as for gocore_etcd_instance_name. Threads: any. Errors: none.
+/// Ownership: a UTF-8 string that lives as long as `instance`; see gocore_etcd_instance_name.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_instance_id(instance: *const gocore_etcd_instance, len: *mut usize) -> *const c_char {
     string_field(instance, len, |found| Some(&found.id))
@@ -159,7 +159,7 @@ pub extern "C" fn gocore_etcd_instance_id(instance: *const gocore_etcd_instance,
 
 /// Where the instance can be reached, usually "host:port". `*len` (which may be NULL) is its length.
 ///
-/// Ownership: as for gocore_etcd_instance_name. Threads: any. Errors: none.
+/// Ownership: a UTF-8 string that lives as long as `instance`; see gocore_etcd_instance_name.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_instance_address(
     instance: *const gocore_etcd_instance,
@@ -168,9 +168,10 @@ pub extern "C" fn gocore_etcd_instance_address(
     string_field(instance, len, |found| Some(&found.address))
 }
 
-/// The value of the metadata entry `key`, or NULL if there is none. `*len` (which may be NULL) is its length.
+/// The value of the metadata entry `key`, or NULL if there is none or `key` is NULL. `*len` (which may be NULL) is its
+/// length.
 ///
-/// Ownership: as for gocore_etcd_instance_name. Threads: any. Errors: none; NULL if `key` is NULL.
+/// Ownership: a UTF-8 string that lives as long as `instance`; see gocore_etcd_instance_name.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_instance_metadata(
     instance: *const gocore_etcd_instance,
@@ -186,8 +187,6 @@ pub extern "C" fn gocore_etcd_instance_metadata(
 }
 
 /// The number of metadata entries.
-///
-/// Ownership: borrows `instance`; returns 0 if it is NULL. Threads: any. Errors: none.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_instance_metadata_len(instance: *const gocore_etcd_instance) -> usize {
     read_handle_or(instance, 0, |instance| instance.0.metadata.len())
@@ -196,7 +195,7 @@ pub extern "C" fn gocore_etcd_instance_metadata_len(instance: *const gocore_etcd
 /// The key of the metadata entry at `index`, or NULL beyond the last. Entries are sorted by key. `*len` (which may be
 /// NULL) is its length.
 ///
-/// Ownership: as for gocore_etcd_instance_name. Threads: any. Errors: none.
+/// Ownership: a UTF-8 string that lives as long as `instance`; see gocore_etcd_instance_name.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_instance_metadata_key(
     instance: *const gocore_etcd_instance,
@@ -208,7 +207,7 @@ pub extern "C" fn gocore_etcd_instance_metadata_key(
 
 /// The value of the metadata entry at `index`, or NULL beyond the last. `*len` (which may be NULL) is its length.
 ///
-/// Ownership: as for gocore_etcd_instance_name. Threads: any. Errors: none.
+/// Ownership: a UTF-8 string that lives as long as `instance`; see gocore_etcd_instance_name.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_instance_metadata_value(
     instance: *const gocore_etcd_instance,
@@ -221,7 +220,7 @@ pub extern "C" fn gocore_etcd_instance_metadata_value(
 /// A second handle of the same instance, for callers that want to keep it longer than the callback or the listing. The
 /// content is shared, not copied. Returns NULL for NULL.
 ///
-/// Ownership: the caller frees the result with gocore_etcd_instance_free. Threads: any. Errors: none.
+/// Ownership: the caller frees the result with gocore_etcd_instance_free.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_instance_clone(instance: *const gocore_etcd_instance) -> *mut gocore_etcd_instance {
     read_handle_or(instance, ptr::null_mut(), |instance| out::into_raw(gocore_etcd_instance(instance.0.clone())))
@@ -229,8 +228,6 @@ pub extern "C" fn gocore_etcd_instance_clone(instance: *const gocore_etcd_instan
 
 /// Frees an instance. Instances that are borrowed from a listing, an event or a callback must not be freed. NULL is
 /// allowed.
-///
-/// Ownership: takes `instance`. Threads: any. Errors: none.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_instance_free(instance: *mut gocore_etcd_instance) {
     out::free(instance);

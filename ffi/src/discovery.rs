@@ -72,15 +72,7 @@ pub type gocore_etcd_instances_callback = Option<
     ),
 >;
 
-/// As gocore_etcd_discovery_discover, without waiting: `callback` runs exactly once with the result, possibly before
-/// this returns.
-///
-/// The other parameters are those of gocore_etcd_discovery_discover.
-///
-/// Ownership: the callback owns its instances and error; `user_data` is freed by `user_free` after the callback, or
-/// before this returns an error; the caller frees `*err`. Threads: any; never waits. Errors: INVALID_ARGUMENT; CLOSED
-/// if the client is already closed; RESOURCE_EXHAUSTED if the system provides no thread. After an error the callback
-/// never runs.
+/// As gocore_etcd_discovery_discover, with a callback that frees its instances and error. See CALLS WITH A CALLBACK.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_discovery_discover_async(
     client: *mut gocore_etcd_client,
@@ -145,14 +137,7 @@ pub type gocore_etcd_services_callback = Option<
     ),
 >;
 
-/// As gocore_etcd_discovery_services, without waiting: `callback` runs exactly once with the result, possibly before
-/// this returns.
-///
-/// The other parameters are those of gocore_etcd_discovery_services.
-///
-/// Ownership: the callback owns its services and error; `user_data` is freed by `user_free` after the callback, or
-/// before this returns an error; the caller frees `*err`. Threads: any; never waits. Errors: those of
-/// gocore_etcd_discovery_discover_async.
+/// As gocore_etcd_discovery_services, with a callback that frees its services and error. See CALLS WITH A CALLBACK.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_discovery_services_async(
     client: *mut gocore_etcd_client,

@@ -1,9 +1,9 @@
 //! The C library. `include/gocore_etcd.h` is generated from it; `ffi/sections.txt` lists the files that are its
 //! sections.
 //!
-//! The documentation for C programs is in the header: its preamble (`ffi/header.txt`) has the conventions, and each
-//! function its own contract. This crate converts arguments, results and callbacks. The core does the work, and
-//! `gocore_etcd_core::bridge` has what C and Python share: waiting, cancelling, forks and errors.
+//! The documentation for C programs is in the header: its preamble (`ffi/header.txt`) has the conventions, and a
+//! function says only what they do not. This crate converts arguments, results and callbacks. The core does the work,
+//! and `gocore_etcd_core::bridge` has what C and Python share: waiting, cancelling, forks and errors.
 //!
 //! # Layout
 //! The modules have the names of the core's. Functions that do not block stand beside the blocking ones, or in a

@@ -58,16 +58,12 @@ fn string_or_null(text: Option<&StringLentToC>) -> *const c_char {
 }
 
 /// The number of members.
-///
-/// Ownership: borrows `listing`; returns 0 if it is NULL. Threads: any. Errors: none.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_member_listing_len(listing: *const gocore_etcd_member_listing) -> usize {
     read_handle_or(listing, 0, |listing| listing.0.len())
 }
 
 /// The id of the member at `index`. etcdctl shows it in hexadecimal digits.
-///
-/// Ownership: borrows `listing`; returns 0 if it is NULL. Threads: any. Errors: none.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_member_listing_id(listing: *const gocore_etcd_member_listing, index: usize) -> u64 {
     read_handle_or(listing, 0, |listing| listing.0.get(index).map_or(0, |it| it.status.member.id))
@@ -75,7 +71,7 @@ pub extern "C" fn gocore_etcd_member_listing_id(listing: *const gocore_etcd_memb
 
 /// Its name. Empty if the member was added and has not started yet.
 ///
-/// Ownership: a string that lives as long as `listing`; NULL if that is NULL. Threads: any. Errors: none.
+/// Ownership: a string that lives as long as `listing`.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_member_listing_name(
     listing: *const gocore_etcd_member_listing,
@@ -86,7 +82,7 @@ pub extern "C" fn gocore_etcd_member_listing_name(
 
 /// The URL number `n` that it advertises to clients, or NULL beyond the last.
 ///
-/// Ownership: a string that lives as long as `listing`; NULL if that is NULL. Threads: any. Errors: none.
+/// Ownership: a string that lives as long as `listing`.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_member_listing_client_url(
     listing: *const gocore_etcd_member_listing,
@@ -100,7 +96,7 @@ pub extern "C" fn gocore_etcd_member_listing_client_url(
 
 /// The URL number `n` at which the other members reach it, or NULL beyond the last.
 ///
-/// Ownership: a string that lives as long as `listing`; NULL if that is NULL. Threads: any. Errors: none.
+/// Ownership: a string that lives as long as `listing`.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_member_listing_peer_url(
     listing: *const gocore_etcd_member_listing,
@@ -113,8 +109,6 @@ pub extern "C" fn gocore_etcd_member_listing_peer_url(
 }
 
 /// Whether it is a learner, which does not vote.
-///
-/// Ownership: borrows `listing`; returns false if it is NULL. Threads: any. Errors: none.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_member_listing_is_learner(
     listing: *const gocore_etcd_member_listing,
@@ -125,7 +119,7 @@ pub extern "C" fn gocore_etcd_member_listing_is_learner(
 
 /// Why it has not reported its status. NULL if it has, or was not asked.
 ///
-/// Ownership: a string that lives as long as `listing`; NULL if that is NULL. Threads: any. Errors: none.
+/// Ownership: a string that lives as long as `listing`.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_member_listing_error(
     listing: *const gocore_etcd_member_listing,
@@ -138,7 +132,7 @@ pub extern "C" fn gocore_etcd_member_listing_error(
 
 /// Its version of etcd, such as "3.6.5".
 ///
-/// Ownership: a string that lives as long as `listing`; NULL if that is NULL. Threads: any. Errors: none.
+/// Ownership: a string that lives as long as `listing`.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_member_listing_version(
     listing: *const gocore_etcd_member_listing,
@@ -148,8 +142,6 @@ pub extern "C" fn gocore_etcd_member_listing_version(
 }
 
 /// Whether it is the leader.
-///
-/// Ownership: borrows `listing`; returns false if it is NULL. Threads: any. Errors: none.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_member_listing_is_leader(
     listing: *const gocore_etcd_member_listing,
@@ -159,32 +151,24 @@ pub extern "C" fn gocore_etcd_member_listing_is_leader(
 }
 
 /// The id of the leader that it knows. 0 if it knows none.
-///
-/// Ownership: borrows `listing`; returns 0 if it is NULL. Threads: any. Errors: none.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_member_listing_leader(listing: *const gocore_etcd_member_listing, index: usize) -> u64 {
     read_handle_or(listing, 0, |listing| listing.0.get(index).map_or(0, |it| it.status.leader))
 }
 
 /// The revision that it has applied.
-///
-/// Ownership: borrows `listing`; returns 0 if it is NULL. Threads: any. Errors: none.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_member_listing_revision(listing: *const gocore_etcd_member_listing, index: usize) -> i64 {
     read_handle_or(listing, 0, |listing| listing.0.get(index).map_or(0, |it| it.status.revision))
 }
 
 /// The size of its database file in bytes. The quota applies to it.
-///
-/// Ownership: borrows `listing`; returns 0 if it is NULL. Threads: any. Errors: none.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_member_listing_db_size(listing: *const gocore_etcd_member_listing, index: usize) -> i64 {
     read_handle_or(listing, 0, |listing| listing.0.get(index).map_or(0, |it| it.status.db_size))
 }
 
 /// The bytes of that file that are in use. Defragmenting frees the rest.
-///
-/// Ownership: borrows `listing`; returns 0 if it is NULL. Threads: any. Errors: none.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_member_listing_db_size_in_use(
     listing: *const gocore_etcd_member_listing,
@@ -194,8 +178,6 @@ pub extern "C" fn gocore_etcd_member_listing_db_size_in_use(
 }
 
 /// The index of the last raft entry that it knows to be committed.
-///
-/// Ownership: borrows `listing`; returns 0 if it is NULL. Threads: any. Errors: none.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_member_listing_raft_index(
     listing: *const gocore_etcd_member_listing,
@@ -205,8 +187,6 @@ pub extern "C" fn gocore_etcd_member_listing_raft_index(
 }
 
 /// Its raft term, which grows with each election of a leader.
-///
-/// Ownership: borrows `listing`; returns 0 if it is NULL. Threads: any. Errors: none.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_member_listing_raft_term(
     listing: *const gocore_etcd_member_listing,
@@ -218,7 +198,7 @@ pub extern "C" fn gocore_etcd_member_listing_raft_term(
 /// The alarm number `n` that it has raised, "NOSPACE" or "CORRUPT", or NULL beyond the last. Each affects the whole
 /// cluster. It is shown after an error too. An alarm of a member that was removed is shown for all members.
 ///
-/// Ownership: a string that lives as long as `listing`; NULL if that is NULL. Threads: any. Errors: none.
+/// Ownership: a string that lives as long as `listing`.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_member_listing_alarm(
     listing: *const gocore_etcd_member_listing,
@@ -229,8 +209,6 @@ pub extern "C" fn gocore_etcd_member_listing_alarm(
 }
 
 /// Frees `listing`. NULL is allowed.
-///
-/// Ownership: takes `listing`. Threads: any. Errors: none.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_member_listing_free(listing: *mut gocore_etcd_member_listing) {
     out::free(listing);

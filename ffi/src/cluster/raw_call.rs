@@ -85,15 +85,7 @@ pub extern "C" fn gocore_etcd_client_raw_call(
     })
 }
 
-/// As gocore_etcd_client_raw_call, without waiting: `callback` runs exactly once with the result, possibly before this
-/// returns.
-///
-/// The other parameters are those of gocore_etcd_client_raw_call. Timeout and closing are as for
-/// gocore_etcd_kv_get_async.
-///
-/// Ownership: the callback owns its result and error; `user_data` is freed by `user_free` after the callback, or before
-/// this returns an error; the caller frees `*err`. Threads: any; never waits. Errors: those of
-/// gocore_etcd_kv_get_async.
+/// As gocore_etcd_client_raw_call, with a callback that frees its result and error. See CALLS WITH A CALLBACK.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_client_raw_call_async(
     client: *mut gocore_etcd_client,
@@ -115,7 +107,7 @@ pub extern "C" fn gocore_etcd_client_raw_call_async(
 
 /// The encoded message. `*len` (which may be NULL) is its length, which may be 0.
 ///
-/// Ownership: bytes that live as long as `response`; NULL and 0 if that is NULL. Threads: any. Errors: none.
+/// Ownership: bytes that live as long as `response`.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_raw_response_data(
     response: *const gocore_etcd_raw_response,
@@ -127,8 +119,6 @@ pub extern "C" fn gocore_etcd_raw_response_data(
 }
 
 /// Frees `response`. NULL is allowed.
-///
-/// Ownership: takes `response`. Threads: any. Errors: none.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_raw_response_free(response: *mut gocore_etcd_raw_response) {
     out::free(response);

@@ -30,7 +30,7 @@ impl Handle for gocore_etcd_cancel_token {
 
 /// Creates a token that is not cancelled.
 ///
-/// Ownership: the caller frees it. Threads: any. Errors: none.
+/// Ownership: the caller frees it.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_cancel_token_new() -> *mut gocore_etcd_cancel_token {
     let new = ffi_call_without_status("cancel_token.new", || {
@@ -40,8 +40,6 @@ pub extern "C" fn gocore_etcd_cancel_token_new() -> *mut gocore_etcd_cancel_toke
 }
 
 /// Cancels every call that the token was or will be passed to. It cannot be reset. NULL is allowed.
-///
-/// Ownership: borrows `token`. Threads: any. Errors: none; in a forked child, a token of the parent does nothing.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_cancel_token_cancel(token: *mut gocore_etcd_cancel_token) {
     let op = "cancel_token.cancel";
@@ -56,8 +54,6 @@ pub extern "C" fn gocore_etcd_cancel_token_cancel(token: *mut gocore_etcd_cancel
 }
 
 /// Whether the token was cancelled.
-///
-/// Ownership: borrows `token`; returns false if it is NULL. Threads: any. Errors: none.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_cancel_token_is_cancelled(token: *const gocore_etcd_cancel_token) -> bool {
     read_with_signals_blocked_or(token, false, |token| {
@@ -66,8 +62,6 @@ pub extern "C" fn gocore_etcd_cancel_token_is_cancelled(token: *const gocore_etc
 }
 
 /// Frees a token. The calls that it was passed to continue, and it can no longer cancel them. NULL is allowed.
-///
-/// Ownership: takes `token`. Threads: any. Errors: none.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_cancel_token_free(token: *mut gocore_etcd_cancel_token) {
     out::free_with_signals_blocked(token);

@@ -100,9 +100,7 @@ impl From<Error> for gocore_etcd_error {
     }
 }
 
-/// The kind of the failure, which is the status that the call returned.
-///
-/// Ownership: borrows `error`; returns GOCORE_ETCD_STATUS_OK if it is NULL. Threads: any. Errors: none.
+/// The kind of the failure, which is the status that the call returned. GOCORE_ETCD_STATUS_OK for NULL.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_error_status(error: *const gocore_etcd_error) -> gocore_etcd_status {
     read_handle_or(error, Status::GOCORE_ETCD_STATUS_OK, |error| error.error.kind().into())
@@ -111,15 +109,13 @@ pub extern "C" fn gocore_etcd_error_status(error: *const gocore_etcd_error) -> g
 /// A human-readable message, with the operation, the kind, the key and the cause. The library adds no secrets, but
 /// quotes what your own code reports. See "Secrets" in docs/errors.md.
 ///
-/// Ownership: a UTF-8 string that lives as long as `error`; NULL if `error` is NULL. Threads: any. Errors: none.
+/// Ownership: a UTF-8 string that lives as long as `error`.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_error_message(error: *const gocore_etcd_error) -> *const c_char {
     read_handle_or(error, std::ptr::null(), |error| error.message.as_ptr())
 }
 
 /// Whether the same call can succeed later without a change.
-///
-/// Ownership: borrows `error`; returns false if it is NULL. Threads: any. Errors: none.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_error_retryable(error: *const gocore_etcd_error) -> bool {
     read_handle_or(error, false, |error| error.error.is_retryable())
@@ -127,8 +123,6 @@ pub extern "C" fn gocore_etcd_error_retryable(error: *const gocore_etcd_error) -
 
 /// Whether the request may have been applied, or may still be, although it failed. False means that it was not and will
 /// not be.
-///
-/// Ownership: borrows `error`; returns false if it is NULL. Threads: any. Errors: none.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_error_maybe_applied(error: *const gocore_etcd_error) -> bool {
     read_handle_or(error, false, |error| error.error.maybe_applied())
@@ -136,8 +130,6 @@ pub extern "C" fn gocore_etcd_error_maybe_applied(error: *const gocore_etcd_erro
 
 /// For the COMPACTED error that ends a lossless watch: a revision at which a new watch can start. After a compaction it
 /// is the oldest one that etcd still has, and after a restore the current one. 0 for all other errors.
-///
-/// Ownership: borrows `error`; returns 0 if it is NULL. Threads: any. Errors: none.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_error_compact_revision(error: *const gocore_etcd_error) -> i64 {
     read_handle_or(error, 0, |error| error.error.compact_revision().unwrap_or(0))
@@ -145,7 +137,7 @@ pub extern "C" fn gocore_etcd_error_compact_revision(error: *const gocore_etcd_e
 
 /// Copies an error, for a callback that wants to keep one that it borrows. Returns NULL for NULL.
 ///
-/// Ownership: the caller frees the result with gocore_etcd_error_free. Threads: any. Errors: none.
+/// Ownership: the caller frees the result with gocore_etcd_error_free.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_error_clone(error: *const gocore_etcd_error) -> *mut gocore_etcd_error {
     read_handle_or(error, std::ptr::null_mut(), |error| {
@@ -154,8 +146,6 @@ pub extern "C" fn gocore_etcd_error_clone(error: *const gocore_etcd_error) -> *m
 }
 
 /// Frees an error. Errors that a callback borrows must not be freed. NULL is allowed.
-///
-/// Ownership: takes `error`. Threads: any. Errors: none.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_error_free(error: *mut gocore_etcd_error) {
     out::free(error);
@@ -163,7 +153,7 @@ pub extern "C" fn gocore_etcd_error_free(error: *mut gocore_etcd_error) {
 
 /// The name of a status, such as "deadline exceeded". For an unknown number it is "unknown status".
 ///
-/// Ownership: the string belongs to the library and lives as long as the process. Threads: any. Errors: none.
+/// Ownership: the string belongs to the library and lives as long as the process.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_status_text(status: i32) -> *const c_char {
     status_name(status).as_ptr()

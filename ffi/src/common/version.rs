@@ -15,15 +15,13 @@ const VERSION: &CStr = match CStr::from_bytes_with_nul(concat!(env!("CARGO_PKG_V
 
 /// The version of the library that is loaded, such as "0.1.0".
 ///
-/// Ownership: the string belongs to the library and lives as long as the process. Threads: any. Errors: none.
+/// Ownership: the string belongs to the library and lives as long as the process.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_version() -> *const c_char {
     VERSION.as_ptr()
 }
 
 /// The version of the binary interface of the loaded library, to be compared with GOCORE_ETCD_ABI_VERSION.
-///
-/// Threads: any. Errors: none.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_abi_version() -> u32 {
     GOCORE_ETCD_ABI_VERSION

@@ -59,32 +59,25 @@ fn text_field(
 }
 
 /// The number of versions.
-///
-/// Ownership: borrows `history`; returns 0 if it is NULL. Threads: any. Errors: none.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_config_history_len(history: *const gocore_etcd_config_history) -> usize {
     read_handle_or(history, 0, |history| history.0.len())
 }
 
-/// The number of the version at `index`. Versions count from 1.
-///
-/// Ownership: borrows `history`; returns 0 if it is NULL or `index` is beyond the last. Threads: any. Errors: none.
+/// The number of the version at `index`. Versions count from 1. 0 beyond the last.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_config_history_version(history: *const gocore_etcd_config_history, index: usize) -> i64 {
     scalar_field(history, index, |version| version.version)
 }
 
-/// The revision of the save at `index`. For changes by others, that of their newest value.
-///
-/// Ownership: borrows `history`; returns 0 if it is NULL or `index` is beyond the last. Threads: any. Errors: none.
+/// The revision of the save at `index`. For changes by others, that of their newest value. 0 beyond the last.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_config_history_revision(history: *const gocore_etcd_config_history, index: usize) -> i64 {
     scalar_field(history, index, |version| version.revision)
 }
 
-/// When the version at `index` was recorded, in seconds since 1970, by the clock of the recording host.
-///
-/// Ownership: borrows `history`; returns 0 if it is NULL or `index` is beyond the last. Threads: any. Errors: none.
+/// When the version at `index` was recorded, in seconds since 1970, by the clock of the recording host. 0 beyond the
+/// last.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_config_history_time(history: *const gocore_etcd_config_history, index: usize) -> i64 {
     scalar_field(history, index, |version| {
@@ -92,17 +85,14 @@ pub extern "C" fn gocore_etcd_config_history_time(history: *const gocore_etcd_co
     })
 }
 
-/// The size of the stored content of the version at `index`, in bytes. 0 for a deletion.
-///
-/// Ownership: borrows `history`; returns 0 if it is NULL or `index` is beyond the last. Threads: any. Errors: none.
+/// The size of the stored content of the version at `index`, in bytes. 0 for a deletion. 0 beyond the last.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_config_history_size(history: *const gocore_etcd_config_history, index: usize) -> u64 {
     scalar_field(history, index, |version| version.size)
 }
 
-/// Whether programs that record no history wrote the version at `index`, with one or several changes.
-///
-/// Ownership: borrows `history`; returns 0 if it is NULL or `index` is beyond the last. Threads: any. Errors: none.
+/// Whether programs that record no history wrote the version at `index`, with one or several changes. False beyond the
+/// last.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_config_history_by_others(
     history: *const gocore_etcd_config_history,
@@ -111,10 +101,10 @@ pub extern "C" fn gocore_etcd_config_history_by_others(
     scalar_field(history, index, |version| version.by_others)
 }
 
-/// The etcd user who saved the version at `index`, or the login name if there was none. "" for changes by others.
+/// The etcd user who saved the version at `index`, or the login name if there was none. "" for changes by others. NULL
+/// beyond the last.
 ///
-/// Ownership: a string that lives as long as `history`; NULL if that is NULL or `index` is beyond the last. Threads:
-/// any. Errors: none.
+/// Ownership: a string that lives as long as `history`.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_config_history_user(
     history: *const gocore_etcd_config_history,
@@ -123,10 +113,9 @@ pub extern "C" fn gocore_etcd_config_history_user(
     text_field(history, index, |entry| &entry.user)
 }
 
-/// The host that saved the version at `index`. "" for changes by others.
+/// The host that saved the version at `index`. "" for changes by others. NULL beyond the last.
 ///
-/// Ownership: a string that lives as long as `history`; NULL if that is NULL or `index` is beyond the last. Threads:
-/// any. Errors: none.
+/// Ownership: a string that lives as long as `history`.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_config_history_host(
     history: *const gocore_etcd_config_history,
@@ -136,10 +125,9 @@ pub extern "C" fn gocore_etcd_config_history_host(
 }
 
 /// What was done at `index`, as a human-readable string such as "save" or "rollback to version 3". "damaged" for an
-/// entry that cannot be read.
+/// entry that cannot be read. NULL beyond the last.
 ///
-/// Ownership: a string that lives as long as `history`; NULL if that is NULL or `index` is beyond the last. Threads:
-/// any. Errors: none.
+/// Ownership: a string that lives as long as `history`.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_config_history_action(
     history: *const gocore_etcd_config_history,
@@ -148,10 +136,9 @@ pub extern "C" fn gocore_etcd_config_history_action(
     text_field(history, index, |entry| &entry.action)
 }
 
-/// The message of the save at `index`; may be "".
+/// The message of the save at `index`; may be "". NULL beyond the last.
 ///
-/// Ownership: a string that lives as long as `history`; NULL if that is NULL or `index` is beyond the last. Threads:
-/// any. Errors: none.
+/// Ownership: a string that lives as long as `history`.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_config_history_message(
     history: *const gocore_etcd_config_history,
@@ -161,8 +148,6 @@ pub extern "C" fn gocore_etcd_config_history_message(
 }
 
 /// Frees a list of versions. NULL is allowed.
-///
-/// Ownership: takes `history`. Threads: any. Errors: none.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_config_history_free(history: *mut gocore_etcd_config_history) {
     out::free(history);

@@ -48,8 +48,6 @@ impl From<Error> for gocore_etcd_service_event {
 }
 
 /// The kind of the event: GOCORE_ETCD_SERVICE_ADDED, _MODIFIED, _REMOVED or _PROBLEM.
-///
-/// Ownership: borrows `event`; returns 0 if it is NULL. Threads: any. Errors: none.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_service_event_kind(event: *const gocore_etcd_service_event) -> i32 {
     read_handle_or(event, 0, |event| match &*event.0 {
@@ -60,8 +58,7 @@ pub extern "C" fn gocore_etcd_service_event_kind(event: *const gocore_etcd_servi
 
 /// The instance. After a removal, its last known state. NULL for a problem.
 ///
-/// Ownership: borrowed from `event`; gocore_etcd_instance_clone keeps it. NULL if `event` is NULL. Threads: any.
-/// Errors: none.
+/// Ownership: borrowed from `event`; gocore_etcd_instance_clone keeps it.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_service_event_instance(
     event: *const gocore_etcd_service_event,
@@ -74,8 +71,7 @@ pub extern "C" fn gocore_etcd_service_event_instance(
 
 /// The instance before a modification. NULL for the other kinds.
 ///
-/// Ownership: borrowed from `event`; gocore_etcd_instance_clone keeps it. NULL if `event` is NULL. Threads: any.
-/// Errors: none.
+/// Ownership: borrowed from `event`; gocore_etcd_instance_clone keeps it.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_service_event_previous(
     event: *const gocore_etcd_service_event,
@@ -87,8 +83,6 @@ pub extern "C" fn gocore_etcd_service_event_previous(
 }
 
 /// The revision of the change. For a removal that was missed, the revision at which it was noticed. 0 for a problem.
-///
-/// Ownership: borrows `event`; returns 0 if it is NULL. Threads: any. Errors: none.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_service_event_revision(event: *const gocore_etcd_service_event) -> i64 {
     read_handle_or(event, 0, |event| match &*event.0 {
@@ -99,7 +93,7 @@ pub extern "C" fn gocore_etcd_service_event_revision(event: *const gocore_etcd_s
 
 /// For GOCORE_ETCD_SERVICE_PROBLEM: the error. NULL for the other kinds.
 ///
-/// Ownership: borrowed from `event`; NULL if `event` is NULL. Threads: any. Errors: none.
+/// Ownership: borrowed from `event`.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_service_event_problem(
     event: *const gocore_etcd_service_event,
@@ -113,7 +107,7 @@ pub extern "C" fn gocore_etcd_service_event_problem(
 /// A second handle of the same event, for a callback that wants to keep it. The content is shared, not copied. Returns
 /// NULL for NULL.
 ///
-/// Ownership: the caller frees the result with gocore_etcd_service_event_free. Threads: any. Errors: none.
+/// Ownership: the caller frees the result with gocore_etcd_service_event_free.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_service_event_clone(
     event: *const gocore_etcd_service_event,
@@ -123,8 +117,6 @@ pub extern "C" fn gocore_etcd_service_event_clone(
 
 /// Frees an event from gocore_etcd_service_event_clone. Events that a callback borrows must not be freed. NULL is
 /// allowed.
-///
-/// Ownership: takes `event`. Threads: any. Errors: none.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_service_event_free(event: *mut gocore_etcd_service_event) {
     out::free(event);

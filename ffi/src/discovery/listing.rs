@@ -44,8 +44,6 @@ impl From<Vec<Descriptor>> for gocore_etcd_instance_listing {
 }
 
 /// The number of instances.
-///
-/// Ownership: borrows `listing`; returns 0 if it is NULL. Threads: any. Errors: none.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_instance_listing_len(listing: *const gocore_etcd_instance_listing) -> usize {
     read_handle_or(listing, 0, |listing| listing.0.instances.len())
@@ -53,8 +51,7 @@ pub extern "C" fn gocore_etcd_instance_listing_len(listing: *const gocore_etcd_i
 
 /// The instance at `index`, or NULL beyond the last.
 ///
-/// Ownership: borrowed from `listing`; gocore_etcd_instance_clone keeps it. NULL if `listing` is NULL. Threads: any.
-/// Errors: none.
+/// Ownership: borrowed from `listing`; gocore_etcd_instance_clone keeps it.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_instance_listing_instance(
     listing: *const gocore_etcd_instance_listing,
@@ -65,8 +62,6 @@ pub extern "C" fn gocore_etcd_instance_listing_instance(
 
 /// The revision of the store at which the instances were read. 0 for the listing of a view, see
 /// gocore_etcd_service_view_revision.
-///
-/// Ownership: borrows `listing`; returns 0 if it is NULL. Threads: any. Errors: none.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_instance_listing_revision(listing: *const gocore_etcd_instance_listing) -> i64 {
     read_handle_or(listing, 0, |listing| listing.0.revision)
@@ -74,8 +69,6 @@ pub extern "C" fn gocore_etcd_instance_listing_revision(listing: *const gocore_e
 
 /// The number of entries that could not be read, because any client with write access can write any value there. For a
 /// view it is 0, and the log reports such entries.
-///
-/// Ownership: borrows `listing`; returns 0 if it is NULL. Threads: any. Errors: none.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_instance_listing_problems_len(listing: *const gocore_etcd_instance_listing) -> usize {
     read_handle_or(listing, 0, |listing| listing.0.problems.len())
@@ -83,7 +76,7 @@ pub extern "C" fn gocore_etcd_instance_listing_problems_len(listing: *const goco
 
 /// The error of unreadable entry number `index` (MALFORMED), or NULL beyond the last.
 ///
-/// Ownership: borrowed from `listing`; NULL if `listing` is NULL. Threads: any. Errors: none.
+/// Ownership: borrowed from `listing`.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_instance_listing_problem(
     listing: *const gocore_etcd_instance_listing,
@@ -97,7 +90,7 @@ pub extern "C" fn gocore_etcd_instance_listing_problem(
 /// The key of unreadable entry number `index`, or NULL beyond the last. `*len` (which may be NULL) is its length. Bytes
 /// that are not UTF-8 are replaced.
 ///
-/// Ownership: a string that lives as long as `listing`; NULL and 0 if `listing` is NULL. Threads: any. Errors: none.
+/// Ownership: a string that lives as long as `listing`.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_instance_listing_problem_key(
     listing: *const gocore_etcd_instance_listing,
@@ -113,7 +106,7 @@ pub extern "C" fn gocore_etcd_instance_listing_problem_key(
 /// A second handle of the same listing, for a callback that wants to keep it. The content is shared, not copied.
 /// Returns NULL for NULL.
 ///
-/// Ownership: the caller frees the result with gocore_etcd_instance_listing_free. Threads: any. Errors: none.
+/// Ownership: the caller frees the result with gocore_etcd_instance_listing_free.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_instance_listing_clone(
     listing: *const gocore_etcd_instance_listing,
@@ -122,8 +115,6 @@ pub extern "C" fn gocore_etcd_instance_listing_clone(
 }
 
 /// Frees a listing and its instances. Listings that a callback borrows must not be freed. NULL is allowed.
-///
-/// Ownership: takes `listing`. Threads: any. Errors: none.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_instance_listing_free(listing: *mut gocore_etcd_instance_listing) {
     out::free(listing);
@@ -141,8 +132,6 @@ impl From<Vec<String>> for gocore_etcd_service_listing {
 }
 
 /// The number of services.
-///
-/// Ownership: borrows `listing`; returns 0 if it is NULL. Threads: any. Errors: none.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_service_listing_len(listing: *const gocore_etcd_service_listing) -> usize {
     read_handle_or(listing, 0, |listing| listing.0.len())
@@ -151,7 +140,7 @@ pub extern "C" fn gocore_etcd_service_listing_len(listing: *const gocore_etcd_se
 /// The name of the service at `index`, or NULL beyond the last. `*len` (which may be NULL) is its length.
 ///
 /// Ownership: a UTF-8 string that lives as long as `listing`. It ends with NUL, and contains further NULs only if
-/// another program has written them. NULL and 0 if `listing` is NULL. Threads: any. Errors: none.
+/// another program has written them.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_service_listing_name(
     listing: *const gocore_etcd_service_listing,
@@ -165,8 +154,6 @@ pub extern "C" fn gocore_etcd_service_listing_name(
 }
 
 /// Frees a listing and its names. NULL is allowed.
-///
-/// Ownership: takes `listing`. Threads: any. Errors: none.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_service_listing_free(listing: *mut gocore_etcd_service_listing) {
     out::free(listing);

@@ -169,16 +169,13 @@ fn read_or<T: Copy>(candidacy: *const gocore_etcd_candidacy, fallback: T, select
 
 /// The full key of the election, as gocore_etcd_leadership_key returns it.
 ///
-/// Ownership: a string that lives as long as `candidacy`; NULL if `candidacy` is NULL. Threads: any. Errors: none.
+/// Ownership: a string that lives as long as `candidacy`.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_candidacy_key(candidacy: *const gocore_etcd_candidacy) -> *const c_char {
     read_handle_or(candidacy, ptr::null(), |candidacy| candidacy.key.as_ptr())
 }
 
 /// The current state: one of GOCORE_ETCD_CANDIDACY_…. LEADING is as exact as gocore_etcd_leadership_is_leader.
-///
-/// Ownership: borrows `candidacy`; returns 0 if it is NULL. Threads: any; never waits. Errors: none; 0 in a forked
-/// child.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_candidacy_state(candidacy: *const gocore_etcd_candidacy) -> i32 {
     read_or(candidacy, 0, |candidacy| state_code(candidacy.state()))
@@ -188,27 +185,18 @@ pub extern "C" fn gocore_etcd_candidacy_state(candidacy: *const gocore_etcd_cand
 /// queue and counted them, and when it does not wait. This is an upper bound: they are counted once, including keys
 /// of nested elections (`jobs/1` for `jobs`), and after that the number drops by one whenever the direct predecessor
 /// leaves.
-///
-/// Ownership: borrows `candidacy`; returns 0 if it is NULL. Threads: any; never waits. Errors: none; 0 in a forked
-/// child.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_candidacy_place(candidacy: *const gocore_etcd_candidacy) -> u64 {
     read_or(candidacy, 0, |candidacy| place(candidacy.state()))
 }
 
 /// The fencing token while it leads, as gocore_etcd_leadership_token returns it. Otherwise 0.
-///
-/// Ownership: borrows `candidacy`; returns 0 if it is NULL. Threads: any; never waits. Errors: none; 0 in a forked
-/// child.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_candidacy_token(candidacy: *const gocore_etcd_candidacy) -> i64 {
     read_or(candidacy, 0, |candidacy| token(candidacy.state()))
 }
 
 /// Whether it leads now. This read compares clocks itself, see gocore_etcd_leadership_is_leader.
-///
-/// Ownership: borrows `candidacy`; returns false if it is NULL. Threads: any; never waits. Errors: none; false in a
-/// forked child.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_candidacy_is_leader(candidacy: *const gocore_etcd_candidacy) -> bool {
     read_or(candidacy, false, |candidacy| token(candidacy.state()) != 0)
@@ -218,8 +206,7 @@ pub extern "C" fn gocore_etcd_candidacy_is_leader(candidacy: *const gocore_etcd_
 /// changes nothing, because the candidacy holds the leadership too. If the candidacy is freed first, the leadership
 /// continues until this handle is freed.
 ///
-/// Ownership: the caller frees the result with gocore_etcd_leadership_free; NULL if `candidacy` is NULL. Threads: any;
-/// never waits. Errors: none; NULL in a forked child.
+/// Ownership: the caller frees the result with gocore_etcd_leadership_free.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_candidacy_leadership(
     candidacy: *const gocore_etcd_candidacy,
@@ -256,14 +243,11 @@ pub extern "C" fn gocore_etcd_candidacy_resign(
     })
 }
 
-/// As gocore_etcd_candidacy_resign, without waiting: `callback` runs exactly once with the result, possibly before this
-/// returns. The candidacy no longer leads as soon as the call begins.
+/// As gocore_etcd_candidacy_resign, with a callback that frees its error. See CALLS WITH A CALLBACK.
 ///
-/// The other parameters are those of gocore_etcd_candidacy_resign.
+/// The candidacy no longer leads as soon as the call begins.
 ///
-/// Ownership: borrows `candidacy`, which the caller must still free and may free at once; the callback owns its error;
-/// `user_data` is freed by `user_free` after the callback, or before this returns an error; the caller frees `*err`.
-/// Threads: any; never waits. Errors: those of gocore_etcd_lock_unlock_async.
+/// Ownership: `candidacy` must still be freed.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_candidacy_resign_async(
     candidacy: *mut gocore_etcd_candidacy,
@@ -308,8 +292,7 @@ pub extern "C" fn gocore_etcd_candidacy_cancel_wait(
 /// leadership from gocore_etcd_candidacy_leadership lives until its handle is freed too. gocore_etcd_client_close waits
 /// until everything has been released. NULL is allowed.
 ///
-/// Ownership: takes `candidacy`; `user_free` runs once no callback runs. Threads: any, also inside its own callback;
-/// never waits. Errors: none; in a forked child it does nothing.
+/// Ownership: `user_free` runs once no callback runs. Threads: any, also inside its own callback.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_candidacy_free(candidacy: *mut gocore_etcd_candidacy) {
     out::free_with_signals_blocked(candidacy);

@@ -35,7 +35,7 @@ impl From<Leader> for gocore_etcd_leader {
 /// length.
 ///
 /// Ownership: a UTF-8 string that lives as long as `leader`. It ends with NUL, and contains further NULs only if
-/// another program has written them. NULL and 0 if `leader` is NULL. Threads: any. Errors: none.
+/// another program has written them.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_leader_identity(leader: *const gocore_etcd_leader, len: *mut usize) -> *const c_char {
     let len = OutValue::new(len);
@@ -43,16 +43,12 @@ pub extern "C" fn gocore_etcd_leader_identity(leader: *const gocore_etcd_leader,
 }
 
 /// The leader's fencing token: see gocore_etcd_leadership_token.
-///
-/// Ownership: borrows `leader`; returns 0 if it is NULL. Threads: any. Errors: none.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_leader_token(leader: *const gocore_etcd_leader) -> i64 {
     read_handle_or(leader, 0, |leader| leader.0.token)
 }
 
 /// The revision at which the identity was written. It equals the token until the leader proclaims another identity.
-///
-/// Ownership: borrows `leader`; returns 0 if it is NULL. Threads: any. Errors: none.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_leader_revision(leader: *const gocore_etcd_leader) -> i64 {
     read_handle_or(leader, 0, |leader| leader.0.revision)
@@ -61,15 +57,13 @@ pub extern "C" fn gocore_etcd_leader_revision(leader: *const gocore_etcd_leader)
 /// A second handle of the same leader, for a callback that wants to keep it. The content is shared, not copied. Returns
 /// NULL for NULL.
 ///
-/// Ownership: the caller frees the result with gocore_etcd_leader_free. Threads: any. Errors: none.
+/// Ownership: the caller frees the result with gocore_etcd_leader_free.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_leader_clone(leader: *const gocore_etcd_leader) -> *mut gocore_etcd_leader {
     read_handle_or(leader, ptr::null_mut(), |leader| out::into_raw(gocore_etcd_leader(leader.0.clone())))
 }
 
 /// Frees a leader. Leaders that a callback borrows must not be freed. NULL is allowed.
-///
-/// Ownership: takes `leader`. Threads: any. Errors: none.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_leader_free(leader: *mut gocore_etcd_leader) {
     out::free(leader);

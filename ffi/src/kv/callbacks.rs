@@ -61,15 +61,7 @@ pub type gocore_etcd_kv_txn_callback = Option<
     ),
 >;
 
-/// As gocore_etcd_kv_get, without waiting: `callback` runs exactly once with the result, possibly before this returns.
-///
-/// The other parameters are those of gocore_etcd_kv_get. The callback receives its errors, such as DEADLINE_EXCEEDED,
-/// or CLOSED if the client is closed meanwhile. The client's handle may be freed while the request is in flight.
-///
-/// Ownership: the callback owns its entry and error; `user_data` is freed by `user_free` after the callback, or before
-/// this returns an error; the caller frees `*err`. Threads: any; never waits. Errors: INVALID_ARGUMENT; CLOSED if the
-/// client is already closed; RESOURCE_EXHAUSTED if the system provides no thread. After an error the callback never
-/// runs.
+/// As gocore_etcd_kv_get, with a callback that frees its entry and error. See CALLS WITH A CALLBACK.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_kv_get_async(
     client: *mut gocore_etcd_client,
@@ -89,13 +81,7 @@ pub extern "C" fn gocore_etcd_kv_get_async(
     })
 }
 
-/// As gocore_etcd_kv_list, without waiting: `callback` runs exactly once with the result, possibly before this returns.
-///
-/// The other parameters are those of gocore_etcd_kv_list. Timeout and closing are as for gocore_etcd_kv_get_async.
-///
-/// Ownership: the callback owns its listing and error; `user_data` is freed by `user_free` after the callback, or
-/// before this returns an error; the caller frees `*err`. Threads: any; never waits. Errors: those of
-/// gocore_etcd_kv_get_async.
+/// As gocore_etcd_kv_list, with a callback that frees its listing and error. See CALLS WITH A CALLBACK.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_kv_list_async(
     client: *mut gocore_etcd_client,
@@ -115,16 +101,11 @@ pub extern "C" fn gocore_etcd_kv_list_async(
     })
 }
 
-/// As gocore_etcd_kv_put, without waiting: `callback` runs exactly once with the result, possibly before this returns.
+/// As gocore_etcd_kv_put, with a callback that frees its error. See CALLS WITH A CALLBACK.
 ///
-/// The other parameters are those of gocore_etcd_kv_put. Timeout and closing are as for gocore_etcd_kv_get_async;
-/// gocore_etcd_error_maybe_applied says whether the key may have been written nevertheless. Writes that are in flight
-/// at the same time may be applied in any order. If the order matters, start the next write in the callback of the
-/// previous one.
-///
-/// Ownership: key and value are copied; the callback owns its error; `user_data` is freed by `user_free` after the
-/// callback, or before this returns an error; the caller frees `*err`. Threads: any; never waits. Errors: those of
-/// gocore_etcd_kv_get_async.
+/// After an error, gocore_etcd_error_maybe_applied says whether the key may have been written nevertheless. Writes that
+/// are in flight at the same time may be applied in any order. If the order matters, start the next write in the
+/// callback of the previous one.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_kv_put_async(
     client: *mut gocore_etcd_client,
@@ -147,13 +128,9 @@ pub extern "C" fn gocore_etcd_kv_put_async(
     })
 }
 
-/// As gocore_etcd_kv_delete, without waiting: `callback` runs exactly once with the result, possibly before this
-/// returns.
+/// As gocore_etcd_kv_delete, with a callback that frees its error. See CALLS WITH A CALLBACK.
 ///
-/// The other parameters are those of gocore_etcd_kv_delete. Timeout and closing are as for gocore_etcd_kv_put_async.
-///
-/// Ownership: the callback owns its error; `user_data` is freed by `user_free` after the callback, or before this
-/// returns an error; the caller frees `*err`. Threads: any; never waits. Errors: those of gocore_etcd_kv_get_async.
+/// Writes in flight may be applied in any order: see gocore_etcd_kv_put_async.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_kv_delete_async(
     client: *mut gocore_etcd_client,
@@ -173,13 +150,9 @@ pub extern "C" fn gocore_etcd_kv_delete_async(
     })
 }
 
-/// As gocore_etcd_kv_txn, without waiting: `callback` runs exactly once with the result, possibly before this returns.
+/// As gocore_etcd_kv_txn, with a callback that frees its result and error. See CALLS WITH A CALLBACK.
 ///
-/// The other parameters are those of gocore_etcd_kv_txn. Timeout and closing are as for gocore_etcd_kv_put_async.
-///
-/// Ownership: `txn` is only read during the call; the callback owns its result and error; `user_data` is freed by
-/// `user_free` after the callback, or before this returns an error; the caller frees `*err`. Threads: any; never waits.
-/// Errors: those of gocore_etcd_kv_get_async.
+/// Writes in flight may be applied in any order: see gocore_etcd_kv_put_async.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_kv_txn_async(
     client: *mut gocore_etcd_client,

@@ -34,7 +34,7 @@ pub(crate) fn entries(kvs: Vec<KeyValue>) -> Vec<gocore_etcd_kv_entry> {
 
 /// The key. `*len` (which may be NULL) is its length. Not NUL-terminated.
 ///
-/// Ownership: bytes that live as long as `entry`; NULL and 0 if `entry` is NULL. Threads: any. Errors: none.
+/// Ownership: bytes that live as long as `entry`.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_kv_entry_key(entry: *const gocore_etcd_kv_entry, len: *mut usize) -> *const u8 {
     OutValue::new(len); // sets `*len` to 0
@@ -43,7 +43,7 @@ pub extern "C" fn gocore_etcd_kv_entry_key(entry: *const gocore_etcd_kv_entry, l
 
 /// The value. `*len` (which may be NULL) is its length. Not NUL-terminated.
 ///
-/// Ownership: bytes that live as long as `entry`; NULL and 0 if `entry` is NULL. Threads: any. Errors: none.
+/// Ownership: bytes that live as long as `entry`.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_kv_entry_value(entry: *const gocore_etcd_kv_entry, len: *mut usize) -> *const u8 {
     OutValue::new(len); // sets `*len` to 0
@@ -51,40 +51,30 @@ pub extern "C" fn gocore_etcd_kv_entry_value(entry: *const gocore_etcd_kv_entry,
 }
 
 /// The revision at which the key was last created.
-///
-/// Ownership: borrows `entry`; returns 0 if it is NULL. Threads: any. Errors: none.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_kv_entry_create_revision(entry: *const gocore_etcd_kv_entry) -> i64 {
     read_handle_or(entry, 0, |entry| entry.0.create_revision)
 }
 
 /// The revision of the key's last change.
-///
-/// Ownership: borrows `entry`; returns 0 if it is NULL. Threads: any. Errors: none.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_kv_entry_mod_revision(entry: *const gocore_etcd_kv_entry) -> i64 {
     read_handle_or(entry, 0, |entry| entry.0.mod_revision)
 }
 
 /// How often the key was put since its creation, including the creation.
-///
-/// Ownership: borrows `entry`; returns 0 if it is NULL. Threads: any. Errors: none.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_kv_entry_version(entry: *const gocore_etcd_kv_entry) -> i64 {
     read_handle_or(entry, 0, |entry| entry.0.version)
 }
 
 /// The id of the key's lease. 0 if it has none. etcd 3.7 also returns 0 if the key was read without its value.
-///
-/// Ownership: borrows `entry`; returns 0 if it is NULL. Threads: any. Errors: none.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_kv_entry_lease(entry: *const gocore_etcd_kv_entry) -> i64 {
     read_handle_or(entry, 0, |entry| entry.0.lease)
 }
 
 /// Frees an entry from gocore_etcd_kv_get. NULL is allowed.
-///
-/// Ownership: takes `entry`. Threads: any. Errors: none.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_kv_entry_free(entry: *mut gocore_etcd_kv_entry) {
     out::free(entry);
@@ -121,8 +111,6 @@ impl gocore_etcd_kv_listing {
 }
 
 /// The number of entries in the listing.
-///
-/// Ownership: borrows `listing`; returns 0 if it is NULL. Threads: any. Errors: none.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_kv_listing_len(listing: *const gocore_etcd_kv_listing) -> usize {
     read_handle_or(listing, 0, |listing| listing.entries.len())
@@ -130,7 +118,7 @@ pub extern "C" fn gocore_etcd_kv_listing_len(listing: *const gocore_etcd_kv_list
 
 /// The entry at `index`, or NULL beyond the last.
 ///
-/// Ownership: borrowed from `listing`; NULL if `listing` is NULL. Threads: any. Errors: none.
+/// Ownership: borrowed from `listing`.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_kv_listing_entry(
     listing: *const gocore_etcd_kv_listing,
@@ -140,16 +128,12 @@ pub extern "C" fn gocore_etcd_kv_listing_entry(
 }
 
 /// The number of keys in the range, regardless of the limit. A later page counts only the keys from that page on.
-///
-/// Ownership: borrows `listing`; returns 0 if it is NULL. Threads: any. Errors: none.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_kv_listing_count(listing: *const gocore_etcd_kv_listing) -> u64 {
     read_handle_or(listing, 0, |listing| listing.count)
 }
 
 /// Whether there are more keys than the limit allowed.
-///
-/// Ownership: borrows `listing`; returns false if it is NULL. Threads: any. Errors: none.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_kv_listing_more(listing: *const gocore_etcd_kv_listing) -> bool {
     read_handle_or(listing, false, |listing| listing.more)
@@ -157,16 +141,12 @@ pub extern "C" fn gocore_etcd_kv_listing_more(listing: *const gocore_etcd_kv_lis
 
 /// The revision at which the keys were read: the one that the range names, or else the store's current one. All pages
 /// have that of the first. A watch that starts after it misses no change.
-///
-/// Ownership: borrows `listing`; returns 0 if it is NULL. Threads: any. Errors: none.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_kv_listing_revision(listing: *const gocore_etcd_kv_listing) -> i64 {
     read_handle_or(listing, 0, |listing| listing.revision)
 }
 
 /// Frees a listing and its entries. NULL is allowed.
-///
-/// Ownership: takes `listing`. Threads: any. Errors: none.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_kv_listing_free(listing: *mut gocore_etcd_kv_listing) {
     out::free(listing);

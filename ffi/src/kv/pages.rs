@@ -68,14 +68,9 @@ pub extern "C" fn gocore_etcd_kv_next_page(
     })
 }
 
-/// As gocore_etcd_kv_next_page, without waiting: `callback` runs exactly once with the result, possibly before this
-/// returns. After the last page it receives NULL and GOCORE_ETCD_STATUS_OK.
+/// As gocore_etcd_kv_next_page, with a callback that frees its listing and error. See CALLS WITH A CALLBACK.
 ///
-/// The other parameters are those of gocore_etcd_kv_next_page. Timeout and closing are as for gocore_etcd_kv_get_async.
-///
-/// Ownership: `page` is only read during the call; the callback owns its listing and error; `user_data` is freed by
-/// `user_free` after the callback, or before this returns an error; the caller frees `*err`. Threads: any; never waits.
-/// Errors: those of gocore_etcd_kv_get_async.
+/// After the last page, the callback receives NULL and GOCORE_ETCD_STATUS_OK.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_kv_next_page_async(
     client: *mut gocore_etcd_client,

@@ -100,8 +100,7 @@ fn change_async(
 
 /// The key. `*len` (which may be NULL) is its length. Not NUL-terminated.
 ///
-/// Ownership: bytes that live as long as `publication`; NULL and 0 if `publication` is NULL. Threads: any. Errors:
-/// none.
+/// Ownership: bytes that live as long as `publication`.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_publication_key(
     publication: *const gocore_etcd_publication,
@@ -114,18 +113,12 @@ pub extern "C" fn gocore_etcd_publication_key(
 }
 
 /// The id of the key's current lease. It can change when the key is written again, and is 0 before the first write.
-///
-/// Ownership: borrows `publication`; returns 0 if it is NULL. Threads: any; never waits. Errors: none; 0 in a forked
-/// child.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_publication_lease_id(publication: *const gocore_etcd_publication) -> i64 {
     read(publication, Publication::lease_id)
 }
 
 /// The current state, as that of a registration: one of GOCORE_ETCD_REGISTRATION_….
-///
-/// Ownership: borrows `publication`; returns 0 if it is NULL. Threads: any; never waits. Errors: none; 0 in a forked
-/// child.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_publication_state(publication: *const gocore_etcd_publication) -> i32 {
     read(publication, |publication| publication.state() as i32)
@@ -177,15 +170,7 @@ pub extern "C" fn gocore_etcd_publication_update(
     change("publication.update", publication, timeout_ms, err, start_update(value, value_len))
 }
 
-/// As gocore_etcd_publication_update, without waiting: `callback` runs exactly once with the result, possibly
-/// before this returns.
-///
-/// The other parameters are those of gocore_etcd_publication_update.
-///
-/// Ownership: borrows `publication`, which the caller must still free and may free at once; the callback owns its
-/// error; `user_data` is freed by `user_free` after the callback, or before this returns an error; the caller frees
-/// `*err`. Threads: any; never waits. Errors: INVALID_ARGUMENT: nothing changes; RESOURCE_EXHAUSTED if the system
-/// provides no thread. After an error the callback never runs.
+/// As gocore_etcd_publication_update, with a callback that frees its error. See CALLS WITH A CALLBACK.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_publication_update_async(
     publication: *mut gocore_etcd_publication,
@@ -216,15 +201,7 @@ pub extern "C" fn gocore_etcd_publication_pause(
     change("publication.pause", publication, timeout_ms, err, start_pause(true))
 }
 
-/// As gocore_etcd_publication_pause, without waiting: `callback` runs exactly once with the result, possibly
-/// before this returns.
-///
-/// The other parameters are those of gocore_etcd_publication_pause.
-///
-/// Ownership: borrows `publication`, which the caller must still free and may free at once; the callback owns its
-/// error; `user_data` is freed by `user_free` after the callback, or before this returns an error; the caller frees
-/// `*err`. Threads: any; never waits. Errors: INVALID_ARGUMENT: nothing changes; RESOURCE_EXHAUSTED if the system
-/// provides no thread. After an error the callback never runs.
+/// As gocore_etcd_publication_pause, with a callback that frees its error. See CALLS WITH A CALLBACK.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_publication_pause_async(
     publication: *mut gocore_etcd_publication,
@@ -253,15 +230,7 @@ pub extern "C" fn gocore_etcd_publication_resume(
     change("publication.resume", publication, timeout_ms, err, start_pause(false))
 }
 
-/// As gocore_etcd_publication_resume, without waiting: `callback` runs exactly once with the result, possibly
-/// before this returns.
-///
-/// The other parameters are those of gocore_etcd_publication_resume.
-///
-/// Ownership: borrows `publication`, which the caller must still free and may free at once; the callback owns its
-/// error; `user_data` is freed by `user_free` after the callback, or before this returns an error; the caller frees
-/// `*err`. Threads: any; never waits. Errors: INVALID_ARGUMENT: nothing changes; RESOURCE_EXHAUSTED if the system
-/// provides no thread. After an error the callback never runs.
+/// As gocore_etcd_publication_resume, with a callback that frees its error. See CALLS WITH A CALLBACK.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_publication_resume_async(
     publication: *mut gocore_etcd_publication,
@@ -291,15 +260,9 @@ pub extern "C" fn gocore_etcd_publication_unpublish(
     change("publication.unpublish", publication, timeout_ms, err, start_unpublish)
 }
 
-/// As gocore_etcd_publication_unpublish, without waiting: `callback` runs exactly once with the result, possibly
-/// before this returns.
+/// As gocore_etcd_publication_unpublish, with a callback that frees its error. See CALLS WITH A CALLBACK.
 ///
-/// The other parameters are those of gocore_etcd_publication_unpublish.
-///
-/// Ownership: borrows `publication`, which the caller must still free and may free at once; the callback owns its
-/// error; `user_data` is freed by `user_free` after the callback, or before this returns an error; the caller frees
-/// `*err`. Threads: any; never waits. Errors: INVALID_ARGUMENT: nothing changes; RESOURCE_EXHAUSTED if the system
-/// provides no thread. After an error the callback never runs.
+/// Ownership: `publication` must still be freed.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_publication_unpublish_async(
     publication: *mut gocore_etcd_publication,
@@ -315,8 +278,6 @@ pub extern "C" fn gocore_etcd_publication_unpublish_async(
 
 /// Frees a publication. If the key is still published, it is removed in the background; gocore_etcd_client_close waits
 /// for that. NULL is allowed.
-///
-/// Ownership: takes `publication`. Threads: any; never waits. Errors: none; in a forked child it does nothing.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_publication_free(publication: *mut gocore_etcd_publication) {
     out::free_with_signals_blocked(publication);

@@ -106,14 +106,7 @@ pub type gocore_etcd_publication_callback = Option<
     ),
 >;
 
-/// As gocore_etcd_kv_publish, without waiting: `callback` runs exactly once with the result, possibly before this
-/// returns.
-///
-/// The other parameters are those of gocore_etcd_kv_publish. Timeout and closing are as for gocore_etcd_kv_get_async.
-///
-/// Ownership: the callback owns its publication and error; `user_data` is freed by `user_free` after the callback, or
-/// before this returns an error; the caller frees `*err`. Threads: any; never waits. Errors: those of
-/// gocore_etcd_kv_get_async.
+/// As gocore_etcd_kv_publish, with a callback that frees its publication and error. See CALLS WITH A CALLBACK.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_kv_publish_async(
     client: *mut gocore_etcd_client,

@@ -43,14 +43,9 @@ pub extern "C" fn gocore_etcd_leases_grant_with_id(
     })
 }
 
-/// As gocore_etcd_leases_grant_with_id, without waiting: `callback` runs exactly once with the result, possibly before
-/// this returns.
+/// As gocore_etcd_leases_grant_with_id, with a callback that frees its error. See CALLS WITH A CALLBACK.
 ///
-/// The other parameters are those of gocore_etcd_leases_grant_with_id. Timeout and closing are as for
-/// gocore_etcd_kv_put_async.
-///
-/// Ownership: the callback owns its error; `user_data` is freed by `user_free` after the callback, or before this
-/// returns an error; the caller frees `*err`. Threads: any; never waits. Errors: those of gocore_etcd_kv_get_async.
+/// Writes in flight may be applied in any order: see gocore_etcd_kv_put_async.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_leases_grant_with_id_async(
     client: *mut gocore_etcd_client,

@@ -62,14 +62,7 @@ pub extern "C" fn gocore_etcd_leases_list(
     })
 }
 
-/// As gocore_etcd_leases_list, without waiting: `callback` runs exactly once with the result, possibly before this
-/// returns.
-///
-/// The other parameters are those of gocore_etcd_leases_list. Timeout and closing are as for gocore_etcd_kv_get_async.
-///
-/// Ownership: the callback owns its result and error; `user_data` is freed by `user_free` after the callback, or before
-/// this returns an error; the caller frees `*err`. Threads: any; never waits. Errors: those of
-/// gocore_etcd_kv_get_async.
+/// As gocore_etcd_leases_list, with a callback that frees its result and error. See CALLS WITH A CALLBACK.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_leases_list_async(
     client: *mut gocore_etcd_client,
@@ -87,24 +80,18 @@ pub extern "C" fn gocore_etcd_leases_list_async(
 }
 
 /// The number of leases.
-///
-/// Ownership: borrows `listing`; returns 0 if it is NULL. Threads: any. Errors: none.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_lease_listing_len(listing: *const gocore_etcd_lease_listing) -> usize {
     read_handle_or(listing, 0, |listing| listing.0.len())
 }
 
 /// The id at `index`, or 0 beyond the last.
-///
-/// Ownership: borrows `listing`; returns 0 if it is NULL. Threads: any. Errors: none.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_lease_listing_id(listing: *const gocore_etcd_lease_listing, index: usize) -> i64 {
     read_handle_or(listing, 0, |listing| listing.0.get(index).copied().unwrap_or(0))
 }
 
 /// Frees `listing`. NULL is allowed.
-///
-/// Ownership: takes `listing`. Threads: any. Errors: none.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_lease_listing_free(listing: *mut gocore_etcd_lease_listing) {
     out::free(listing);

@@ -81,15 +81,7 @@ pub type gocore_etcd_contenders_callback = Option<
     ),
 >;
 
-/// As gocore_etcd_contenders_list, without waiting: `callback` runs exactly once with the result, possibly before this
-/// returns.
-///
-/// The other parameters are those of gocore_etcd_contenders_list.
-///
-/// Ownership: the callback owns its listing and error; `user_data` is freed by `user_free` after the callback, or
-/// before this returns an error; the caller frees `*err`. Threads: any; never waits. Errors: INVALID_ARGUMENT; CLOSED
-/// if the client is already closed; RESOURCE_EXHAUSTED if the system provides no thread. After an error the callback
-/// never runs.
+/// As gocore_etcd_contenders_list, with a callback that frees its listing and error. See CALLS WITH A CALLBACK.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_contenders_list_async(
     client: *mut gocore_etcd_client,
@@ -111,8 +103,6 @@ pub extern "C" fn gocore_etcd_contenders_list_async(
 }
 
 /// The number of contenders.
-///
-/// Ownership: borrows `listing`; returns 0 if it is NULL. Threads: any. Errors: none.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_contender_listing_len(listing: *const gocore_etcd_contender_listing) -> usize {
     read_handle_or(listing, 0, |listing| listing.0.len())
@@ -120,7 +110,7 @@ pub extern "C" fn gocore_etcd_contender_listing_len(listing: *const gocore_etcd_
 
 /// The contender at `index`, or NULL beyond the last.
 ///
-/// Ownership: borrowed from `listing`; NULL if `listing` is NULL. Threads: any. Errors: none.
+/// Ownership: borrowed from `listing`.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_contender_listing_contender(
     listing: *const gocore_etcd_contender_listing,
@@ -130,40 +120,30 @@ pub extern "C" fn gocore_etcd_contender_listing_contender(
 }
 
 /// Frees a listing and its contenders. NULL is allowed.
-///
-/// Ownership: takes `listing`. Threads: any. Errors: none.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_contender_listing_free(listing: *mut gocore_etcd_contender_listing) {
     out::free(listing);
 }
 
 /// Whether it contends in an election. False for a lock.
-///
-/// Ownership: borrows `contender`; returns false if it is NULL. Threads: any. Errors: none.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_contender_is_candidate(contender: *const gocore_etcd_contender) -> bool {
     read_handle_or(contender, false, |contender| contender.value.kind == ContenderKind::Election)
 }
 
 /// Whether it holds the lock or leads. False if it waits.
-///
-/// Ownership: borrows `contender`; returns false if it is NULL. Threads: any. Errors: none.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_contender_holds(contender: *const gocore_etcd_contender) -> bool {
     read_handle_or(contender, false, |contender| contender.value.holds)
 }
 
 /// Whether it shares the lock with other holders: a reader, or a contender whose limit of holders is above 1.
-///
-/// Ownership: borrows `contender`; returns false if it is NULL. Threads: any. Errors: none.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_contender_shared(contender: *const gocore_etcd_contender) -> bool {
     read_handle_or(contender, false, |contender| contender.value.shared)
 }
 
 /// The limit of simultaneous holders that it has asked for, if that is above 1. Otherwise 0.
-///
-/// Ownership: borrows `contender`; returns 0 if it is NULL. Threads: any. Errors: none.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_contender_limit(contender: *const gocore_etcd_contender) -> i64 {
     read_handle_or(contender, 0, |contender| contender.value.limit.map_or(0, i64::from))
@@ -171,8 +151,7 @@ pub extern "C" fn gocore_etcd_contender_limit(contender: *const gocore_etcd_cont
 
 /// What a candidate campaigns with. Empty for locks. `*len` (which may be NULL) is its length.
 ///
-/// Ownership: a UTF-8 string that lives as long as the listing of `contender`; NULL and 0 if `contender` is NULL.
-/// Threads: any. Errors: none.
+/// Ownership: a UTF-8 string that lives as long as the listing of `contender`.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_contender_identity(
     contender: *const gocore_etcd_contender,
@@ -183,16 +162,12 @@ pub extern "C" fn gocore_etcd_contender_identity(
 }
 
 /// The fencing token that it has, or will have once it holds.
-///
-/// Ownership: borrows `contender`; returns 0 if it is NULL. Threads: any. Errors: none.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_contender_token(contender: *const gocore_etcd_contender) -> i64 {
     read_handle_or(contender, 0, |contender| contender.value.token)
 }
 
 /// The id of its lease.
-///
-/// Ownership: borrows `contender`; returns 0 if it is NULL. Threads: any. Errors: none.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_contender_lease(contender: *const gocore_etcd_contender) -> i64 {
     read_handle_or(contender, 0, |contender| contender.value.lease)
@@ -201,8 +176,7 @@ pub extern "C" fn gocore_etcd_contender_lease(contender: *const gocore_etcd_cont
 /// The host name of its process. Empty if it is unknown, as for programs that use the Go package go-core/etcd. `*len`
 /// (which may be NULL) is its length.
 ///
-/// Ownership: a UTF-8 string that lives as long as the listing of `contender`; NULL and 0 if `contender` is NULL.
-/// Threads: any. Errors: none.
+/// Ownership: a UTF-8 string that lives as long as the listing of `contender`.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_contender_host(
     contender: *const gocore_etcd_contender,
@@ -214,8 +188,7 @@ pub extern "C" fn gocore_etcd_contender_host(
 
 /// The name of its program. Empty if it is unknown. `*len` (which may be NULL) is its length.
 ///
-/// Ownership: a UTF-8 string that lives as long as the listing of `contender`; NULL and 0 if `contender` is NULL.
-/// Threads: any. Errors: none.
+/// Ownership: a UTF-8 string that lives as long as the listing of `contender`.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_contender_program(
     contender: *const gocore_etcd_contender,
@@ -226,8 +199,6 @@ pub extern "C" fn gocore_etcd_contender_program(
 }
 
 /// The id of its process. 0 if it is unknown.
-///
-/// Ownership: borrows `contender`; returns 0 if it is NULL. Threads: any. Errors: none.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_contender_pid(contender: *const gocore_etcd_contender) -> i64 {
     read_handle_or(contender, 0, |contender| contender.value.pid.into())
@@ -235,8 +206,6 @@ pub extern "C" fn gocore_etcd_contender_pid(contender: *const gocore_etcd_conten
 
 /// When its lease was granted, in milliseconds since 1970. 0 if it is unknown. A client's locks and leaderships of one
 /// TTL share a lease.
-///
-/// Ownership: borrows `contender`; returns 0 if it is NULL. Threads: any. Errors: none.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_contender_since_ms(contender: *const gocore_etcd_contender) -> i64 {
     read_handle_or(contender, 0, |contender| contender.value.since.map_or(0, unix_millis))

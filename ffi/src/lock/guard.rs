@@ -20,8 +20,7 @@ use crate::common::lock_like::{gocore_etcd_leadership, gocore_etcd_lock};
 /// The key for a condition with GOCORE_ETCD_TARGET_GUARD, which holds for as long as this lock is held. Its `number`
 /// is gocore_etcd_lock_token.
 ///
-/// Ownership: the caller frees the result with gocore_etcd_string_free; NULL if `lock` is NULL. Threads: any; never
-/// waits. Errors: none.
+/// Ownership: the caller frees the result with gocore_etcd_string_free.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_lock_guard_key(lock: *const gocore_etcd_lock) -> *mut c_char {
     read_handle_or(lock, ptr::null_mut(), |lock| guard_key(lock.shared().get_ignoring_fork().held.guard()))
@@ -30,8 +29,7 @@ pub extern "C" fn gocore_etcd_lock_guard_key(lock: *const gocore_etcd_lock) -> *
 /// The key for a condition with GOCORE_ETCD_TARGET_GUARD, which holds for as long as this leadership is held. Its
 /// `number` is gocore_etcd_leadership_token.
 ///
-/// Ownership: the caller frees the result with gocore_etcd_string_free; NULL if `leadership` is NULL. Threads: any;
-/// never waits. Errors: none.
+/// Ownership: the caller frees the result with gocore_etcd_string_free.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_leadership_guard_key(leadership: *const gocore_etcd_leadership) -> *mut c_char {
     read_handle_or(leadership, ptr::null_mut(), |leadership| {

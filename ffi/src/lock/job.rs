@@ -158,15 +158,7 @@ impl Callback<Option<gocore_etcd_run>> for OnceCallback {
     }
 }
 
-/// As gocore_etcd_job_once, without waiting: `callback` runs exactly once with the result, possibly before this
-/// returns.
-///
-/// The other parameters are those of gocore_etcd_job_once.
-///
-/// Ownership: the callback owns its run and error; `user_data` is freed by `user_free` after the callback, or before
-/// this returns an error; the caller frees `*err`. Threads: any; never waits. Errors: INVALID_ARGUMENT; CLOSED if the
-/// client is already closed; RESOURCE_EXHAUSTED if the system provides no thread. After an error the callback never
-/// runs.
+/// As gocore_etcd_job_once, with a callback that frees its run and error. See CALLS WITH A CALLBACK.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_job_once_async(
     client: *mut gocore_etcd_client,
@@ -189,16 +181,12 @@ pub extern "C" fn gocore_etcd_job_once_async(
 }
 
 /// The due time that this run is for, in milliseconds since 1970.
-///
-/// Ownership: borrows `run`; returns 0 if it is NULL. Threads: any. Errors: none.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_run_due_ms(run: *const gocore_etcd_run) -> i64 {
     read_handle_or(run, 0, |run| unix_millis(run.0.get_ignoring_fork().held.due()))
 }
 
 /// 1 for the first run of this due time, and more for retries.
-///
-/// Ownership: borrows `run`; returns 0 if it is NULL. Threads: any. Errors: none.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_run_attempt(run: *const gocore_etcd_run) -> i64 {
     read_handle_or(run, 0, |run| run.0.get_ignoring_fork().held.attempt().into())
@@ -207,7 +195,7 @@ pub extern "C" fn gocore_etcd_run_attempt(run: *const gocore_etcd_run) -> i64 {
 /// A handle of the run's lock, for its fencing token, guarded writes and its loss.
 ///
 /// Ownership: the caller frees the result with gocore_etcd_lock_free. A run that was not finished holds the lock until
-/// both handles are freed. NULL if `run` is NULL. Threads: any. Errors: none; NULL in a forked child.
+/// both handles are freed.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_run_lock(run: *const gocore_etcd_run) -> *mut gocore_etcd_lock {
     read_handle_or(run, ptr::null_mut(), |run| match run.0.get("job.lock") {
@@ -256,15 +244,9 @@ pub extern "C" fn gocore_etcd_run_finish(
     })
 }
 
-/// As gocore_etcd_run_finish, without waiting: `callback` runs exactly once with the result, possibly before this
-/// returns.
+/// As gocore_etcd_run_finish, with a callback that frees its error. See CALLS WITH A CALLBACK.
 ///
-/// The other parameters are those of gocore_etcd_run_finish.
-///
-/// Ownership: borrows `run`, which the caller must still free and may free at once; the callback owns its error;
-/// `user_data` is freed by `user_free` after the callback, or before this returns an error; the caller frees `*err`.
-/// Threads: any; never waits. Errors: INVALID_ARGUMENT; RESOURCE_EXHAUSTED if the system provides no thread. After an
-/// error the callback never runs.
+/// Ownership: `run` must still be freed.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_run_finish_async(
     run: *mut gocore_etcd_run,
@@ -285,8 +267,6 @@ pub extern "C" fn gocore_etcd_run_finish_async(
 
 /// Frees a run. If it was not finished, it counts as interrupted, and its lock is released in the background once the
 /// handles from gocore_etcd_run_lock are freed too. NULL is allowed.
-///
-/// Ownership: takes `run`. Threads: any; never waits. Errors: none; in a forked child it does nothing.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_run_free(run: *mut gocore_etcd_run) {
     out::free_with_signals_blocked(run);

@@ -118,8 +118,7 @@ fn read<R: Copy>(
 
 /// The full key of the instance in etcd, for reading and watching keys.
 ///
-/// Ownership: a string that lives as long as `registration`; NULL if `registration` is NULL. Threads: any. Errors:
-/// none.
+/// Ownership: a string that lives as long as `registration`.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_registration_key(registration: *const gocore_etcd_registration) -> *const c_char {
     read_handle_or(registration, ptr::null(), |registration| registration.key.as_ptr())
@@ -128,8 +127,7 @@ pub extern "C" fn gocore_etcd_registration_key(registration: *const gocore_etcd_
 /// The newest descriptor of the instance (its name, id, address and metadata), even if it is not in etcd yet. The
 /// result does not change when the registration is updated later.
 ///
-/// Ownership: the caller frees the result with gocore_etcd_instance_free; it outlives `registration`; NULL if
-/// `registration` is NULL. Threads: any; never waits. Errors: none; NULL in a forked child.
+/// Ownership: the caller frees the result with gocore_etcd_instance_free; it outlives `registration`.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_registration_info(
     registration: *const gocore_etcd_registration,
@@ -138,9 +136,6 @@ pub extern "C" fn gocore_etcd_registration_info(
 }
 
 /// The id of the instance's current lease. It can change when the instance is written again.
-///
-/// Ownership: borrows `registration`; returns 0 if it is NULL. Threads: any; never waits. Errors: none; 0 in a forked
-/// child.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_registration_lease_id(registration: *const gocore_etcd_registration) -> i64 {
     read(registration, 0, Registration::lease_id)
@@ -148,9 +143,6 @@ pub extern "C" fn gocore_etcd_registration_lease_id(registration: *const gocore_
 
 /// The current state: one of GOCORE_ETCD_REGISTRATION_…. This read compares clocks itself: a process that was stopped
 /// for longer than the TTL sees GOCORE_ETCD_REGISTRATION_RECOVERING in its first read.
-///
-/// Ownership: borrows `registration`; returns 0 if it is NULL. Threads: any; never waits. Errors: none; 0 in a forked
-/// child.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_registration_state(registration: *const gocore_etcd_registration) -> i32 {
     read(registration, 0, |registration| registration.state() as i32)
@@ -283,8 +275,6 @@ pub extern "C" fn gocore_etcd_registration_cancel_wait(
 
 /// Frees a registration. If the instance is still registered, it is deregistered in the background;
 /// gocore_etcd_client_close waits for that. No health check begins after this has returned. NULL is allowed.
-///
-/// Ownership: takes `registration`. Threads: any; never waits. Errors: none; in a forked child it does nothing.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_registration_free(registration: *mut gocore_etcd_registration) {
     out::free_with_signals_blocked(registration);

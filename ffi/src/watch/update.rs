@@ -118,8 +118,6 @@ impl gocore_etcd_kv_update {
 }
 
 /// The kind of the update: GOCORE_ETCD_UPDATE_SNAPSHOT, _CHANGES, _CONNECTED or _PROBLEM.
-///
-/// Ownership: borrows `update`; returns 0 if it is NULL. Threads: any. Errors: none.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_kv_update_kind(update: *const gocore_etcd_kv_update) -> i32 {
     read_handle_or(update, 0, |update| match &*update.0 {
@@ -135,8 +133,6 @@ pub extern "C" fn gocore_etcd_kv_update_kind(update: *const gocore_etcd_kv_updat
 /// Revisions never decrease, with one exception: after the cluster was restored from a backup, a snapshot with a lower
 /// revision can come, and later revisions continue from there. So always accept a snapshot as the current state, and
 /// never skip an update because its revision is not higher than the last one.
-///
-/// Ownership: borrows `update`; returns 0 if it is NULL. Threads: any. Errors: none.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_kv_update_revision(update: *const gocore_etcd_kv_update) -> i64 {
     read_handle_or(update, 0, |update| match &*update.0 {
@@ -147,16 +143,12 @@ pub extern "C" fn gocore_etcd_kv_update_revision(update: *const gocore_etcd_kv_u
 
 /// For GOCORE_ETCD_UPDATE_CHANGES: whether the callback was so slow that only the newest change of each key is
 /// included.
-///
-/// Ownership: borrows `update`; returns false if it is NULL. Threads: any. Errors: none.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_kv_update_coalesced(update: *const gocore_etcd_kv_update) -> bool {
     read_handle_or(update, false, |update| matches!(&*update.0, Update::Changes { coalesced: true, .. }))
 }
 
 /// For GOCORE_ETCD_UPDATE_CONNECTED: true if changes now arrive as they happen, false if etcd is unavailable.
-///
-/// Ownership: borrows `update`; returns false if it is NULL. Threads: any. Errors: none.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_kv_update_connected(update: *const gocore_etcd_kv_update) -> bool {
     read_handle_or(update, false, |update| matches!(&*update.0, Update::Connected(true)))
@@ -164,7 +156,7 @@ pub extern "C" fn gocore_etcd_kv_update_connected(update: *const gocore_etcd_kv_
 
 /// For GOCORE_ETCD_UPDATE_PROBLEM: the error. NULL for the other kinds.
 ///
-/// Ownership: borrowed from `update`; NULL if `update` is NULL. Threads: any. Errors: none.
+/// Ownership: borrowed from `update`.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_kv_update_problem(update: *const gocore_etcd_kv_update) -> *const gocore_etcd_error {
     read_handle_or(update, ptr::null(), |update| match &*update.0 {
@@ -174,8 +166,6 @@ pub extern "C" fn gocore_etcd_kv_update_problem(update: *const gocore_etcd_kv_up
 }
 
 /// The number of entries in a snapshot, or of changes.
-///
-/// Ownership: borrows `update`; returns 0 if it is NULL. Threads: any. Errors: none.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_kv_update_len(update: *const gocore_etcd_kv_update) -> usize {
     read_handle_or(update, 0, |update| match &*update.0 {
@@ -186,8 +176,6 @@ pub extern "C" fn gocore_etcd_kv_update_len(update: *const gocore_etcd_kv_update
 }
 
 /// The kind of the change at `index`: GOCORE_ETCD_CHANGE_PUT or _DELETE. 0 beyond the last, and in a snapshot.
-///
-/// Ownership: borrows `update`; returns 0 if it is NULL. Threads: any. Errors: none.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_kv_update_change(update: *const gocore_etcd_kv_update, index: usize) -> i32 {
     read_handle_or(update, 0, |update| match &*update.0 {
@@ -203,7 +191,7 @@ pub extern "C" fn gocore_etcd_kv_update_change(update: *const gocore_etcd_kv_upd
 /// In a snapshot, the entry at `index`, in the order of the keys. In a list of changes, the entry that the change at
 /// `index` put, or NULL for a delete. NULL beyond the last.
 ///
-/// Ownership: borrowed from `update`; NULL if `update` is NULL. Threads: any. Errors: none.
+/// Ownership: borrowed from `update`.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_kv_update_entry(
     update: *const gocore_etcd_kv_update,
@@ -215,7 +203,7 @@ pub extern "C" fn gocore_etcd_kv_update_entry(
 /// The key that the change at `index` deleted. `*len` (which may be NULL) is its length. NULL for a put, in a snapshot,
 /// and beyond the last. Not NUL-terminated.
 ///
-/// Ownership: bytes that live as long as `update`; NULL and 0 if `update` is NULL. Threads: any. Errors: none.
+/// Ownership: bytes that live as long as `update`.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_kv_update_deleted(
     update: *const gocore_etcd_kv_update,
@@ -232,7 +220,7 @@ pub extern "C" fn gocore_etcd_kv_update_deleted(
 /// The entry before the change at `index`, if the watch has `prev_kv` in its options. NULL if the key was created or
 /// etcd has compacted the previous revision, in a snapshot, and beyond the last.
 ///
-/// Ownership: borrowed from `update`; NULL if `update` is NULL. Threads: any. Errors: none.
+/// Ownership: borrowed from `update`.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_kv_update_prev_kv(
     update: *const gocore_etcd_kv_update,
@@ -244,7 +232,7 @@ pub extern "C" fn gocore_etcd_kv_update_prev_kv(
 /// A second handle of the same update, for a callback that wants to keep it. The content is shared, not copied. Returns
 /// NULL for NULL.
 ///
-/// Ownership: the caller frees the result with gocore_etcd_kv_update_free. Threads: any. Errors: none.
+/// Ownership: the caller frees the result with gocore_etcd_kv_update_free.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_kv_update_clone(update: *const gocore_etcd_kv_update) -> *mut gocore_etcd_kv_update {
     read_handle_or(update, ptr::null_mut(), |update| out::into_raw(gocore_etcd_kv_update(update.0.clone())))
@@ -252,8 +240,6 @@ pub extern "C" fn gocore_etcd_kv_update_clone(update: *const gocore_etcd_kv_upda
 
 /// Frees an update from gocore_etcd_kv_update_clone. Updates that a callback borrows must not be freed. NULL is
 /// allowed.
-///
-/// Ownership: takes `update`. Threads: any. Errors: none.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_kv_update_free(update: *mut gocore_etcd_kv_update) {
     out::free(update);

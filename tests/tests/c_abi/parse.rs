@@ -46,6 +46,11 @@ pub(crate) struct Function {
 }
 
 impl Function {
+    /// The name `x` for a function `x_async`.
+    pub(crate) fn blocking_form(&self) -> Option<&str> {
+        self.name.strip_suffix("_async")
+    }
+
     /// The condition that the result fulfils if the first pointer is NULL. Empty if there is no result.
     pub(crate) fn result_for_null(&self) -> &'static str {
         match (self.name.as_str(), self.returns.as_str()) {
@@ -144,7 +149,7 @@ impl Header {
         };
         // The documentation may refer to another function for its parameters.
         let other = function.doc.split_once(" are those of ").map(|(_, rest)| rest);
-        let other = other.and_then(|rest| rest.split(['.', ' ']).next());
+        let other = other.and_then(|rest| rest.split(['.', ' ']).next()).or(function.blocking_form());
         let inherited = other.and_then(|name| self.functions.iter().find(|function| function.name == name));
         let always = ["err", "user_data", "user_free"].contains(&parameter);
         always || allows_null(&function.doc) || inherited.is_some_and(|function| allows_null(&function.doc))

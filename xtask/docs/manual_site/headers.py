@@ -13,6 +13,8 @@ from .reference import escape
 # A name of the C interface, or a member of a C++ class, outside of backticks.
 _NAME = re.compile(r"(`[^`]+`)|\b((?:gocore_etcd|GOCORE_ETCD)_\w+|[A-Z]\w+::\w+)")
 _PARTS = re.compile(r"(?:^|(?<=\.)\s)(Ownership|Threads|Errors):")
+# A reference to a section of the C header's opening comment, which is the first page of the reference.
+_SECTION_REFERENCE = re.compile(r"(?<=\bSee\s)[A-Z]+(?:\s[A-Z]+)+(?=\.)")
 
 
 def parse(header: Path, *arguments: str) -> Cursor:
@@ -74,8 +76,14 @@ def markdown(text: str, language: str) -> str:
         else:
             prose = _NAME.sub(lambda found: found[1] or f"`{found[2]}`{{.ref}}", escape(paragraph))
             prose = re.sub(r"^([^-\s].*)\n(?=- )", r"\1\n\n", prose, flags=re.MULTILINE)
+            prose = _SECTION_REFERENCE.sub(_section_link, prose)
             paragraphs.append(_PARTS.sub(r"\n\n**\1:**", prose).strip())
     return "\n\n".join(paragraphs)
+
+
+def _section_link(found: re.Match[str]) -> str:
+    words = found[0].lower().split()
+    return f"[{' '.join(words).capitalize()}](index.md#{'-'.join(words)})"
 
 
 def item(level: int, name: str, anchor: str, code: str, language: str) -> str:

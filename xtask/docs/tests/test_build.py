@@ -39,6 +39,25 @@ def test_a_c_function_needs_a_comment(write):
     assert "Takes a &lt;lock> like `gocore_etcd_other`{.ref}.\n\n**Threads:** any." in reference.pages["lock.md"][1]
 
 
+def test_a_c_function_links_to_the_section_of_the_opening_comment_that_it_names(write):
+    header = """
+        /* Title */
+
+        /* ==============
+         * Lock
+         *
+         * Locks.
+         */
+
+        /* Takes a lock. See CALLS WITH
+         * A CALLBACK.
+         */
+        int gocore_etcd_take_async(void);
+    """
+    page = c.read(write("a.h", header)).pages["lock.md"][1]
+    assert "See [Calls with a callback](index.md#calls-with-a-callback)." in page
+
+
 def test_cpp_overloads_share_one_text_and_a_function_without_any_is_reported(write):
     header = """
         // Title

@@ -71,16 +71,10 @@ pub extern "C" fn gocore_etcd_config_manager_unset(
     })
 }
 
-/// As gocore_etcd_config_manager_set, without waiting: `callback` runs exactly once with the result, possibly before
-/// this returns.
+/// As gocore_etcd_config_manager_set, with a callback that frees its error. See CALLS WITH A CALLBACK.
 ///
-/// The other parameters are those of gocore_etcd_config_manager_set. The validator runs where callbacks run.
-/// Calls that are in flight together are applied in any order. To keep an order, start the next one in `callback`.
-///
-/// Ownership: borrows `manager`, which may be freed at once; the strings are only read during the call; the callback
-/// owns its error; `user_data` is freed by `user_free` after the callback, or before this returns an error; the caller
-/// frees `*err`. Threads: any; never waits. Errors: INVALID_ARGUMENT; RESOURCE_EXHAUSTED if the system provides no
-/// thread. After an error the callback never runs.
+/// The validator runs where callbacks run. Calls that are in flight together are applied in any order. To keep an
+/// order, start the next one in `callback`.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_config_manager_set_async(
     manager: *mut gocore_etcd_config_manager,
@@ -100,16 +94,10 @@ pub extern "C" fn gocore_etcd_config_manager_set_async(
     })
 }
 
-/// As gocore_etcd_config_manager_unset, without waiting: `callback` runs exactly once with the result, possibly before
-/// this returns.
+/// As gocore_etcd_config_manager_unset, with a callback that frees its error. See CALLS WITH A CALLBACK.
 ///
-/// The other parameters are those of gocore_etcd_config_manager_unset. The validator runs where callbacks run.
-/// Calls that are in flight together are applied in any order. To keep an order, start the next one in `callback`.
-///
-/// Ownership: borrows `manager`, which may be freed at once; the strings are only read during the call; the callback
-/// owns its error; `user_data` is freed by `user_free` after the callback, or before this returns an error; the caller
-/// frees `*err`. Threads: any; never waits. Errors: INVALID_ARGUMENT; RESOURCE_EXHAUSTED if the system provides no
-/// thread. After an error the callback never runs.
+/// The validator runs where callbacks run. Calls that are in flight together are applied in any order. To keep an
+/// order, start the next one in `callback`.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_config_manager_unset_async(
     manager: *mut gocore_etcd_config_manager,

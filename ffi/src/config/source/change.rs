@@ -34,7 +34,7 @@ impl From<ConfigChange> for gocore_etcd_config_change {
 
 /// The whole document after the change, as a JSON string. NULL if no document is stored.
 ///
-/// Ownership: a string that lives as long as `change`; NULL if `change` is NULL. Threads: any. Errors: none.
+/// Ownership: a string that lives as long as `change`.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_config_change_json(change: *const gocore_etcd_config_change) -> *const c_char {
     read_handle_or(change, ptr::null(), |change| change.0.json.as_ref().map_or(ptr::null(), |json| json.as_ptr()))
@@ -42,8 +42,6 @@ pub extern "C" fn gocore_etcd_config_change_json(change: *const gocore_etcd_conf
 
 /// The revision of the store after the change, for `if_revision` of gocore_etcd_config_save_options. 0 for a file,
 /// because files have no revisions.
-///
-/// Ownership: borrows `change`; returns 0 if it is NULL. Threads: any. Errors: none.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_config_change_revision(change: *const gocore_etcd_config_change) -> i64 {
     read_handle_or(change, 0, |change| change.0.revision)
@@ -51,8 +49,6 @@ pub extern "C" fn gocore_etcd_config_change_revision(change: *const gocore_etcd_
 
 /// The number of values that were added, changed or removed since the previous change. For the first document, the
 /// number of all its values. 0 if the same values were saved again.
-///
-/// Ownership: borrows `change`; returns 0 if it is NULL. Threads: any. Errors: none.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_config_change_len(change: *const gocore_etcd_config_change) -> usize {
     read_handle_or(change, 0, |change| change.0.paths.len())
@@ -62,7 +58,7 @@ pub extern "C" fn gocore_etcd_config_change_len(change: *const gocore_etcd_confi
 /// paths are sorted. `*len` (which may be NULL) is the length.
 ///
 /// Ownership: a UTF-8 string that lives as long as `change`. It ends with NUL, and contains further NULs only if
-/// another program has written them. NULL and 0 if `change` is NULL. Threads: any. Errors: none.
+/// another program has written them.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_config_change_path(
     change: *const gocore_etcd_config_change,
@@ -78,7 +74,7 @@ pub extern "C" fn gocore_etcd_config_change_path(
 /// A second handle of the same change, for a callback that wants to keep it. The content is shared, not copied. Returns
 /// NULL for NULL.
 ///
-/// Ownership: the caller frees the result with gocore_etcd_config_change_free. Threads: any. Errors: none.
+/// Ownership: the caller frees the result with gocore_etcd_config_change_free.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_config_change_clone(
     change: *const gocore_etcd_config_change,
@@ -88,8 +84,6 @@ pub extern "C" fn gocore_etcd_config_change_clone(
 
 /// Frees a change from gocore_etcd_config_change_clone. Changes that a callback borrows must not be freed. NULL is
 /// allowed.
-///
-/// Ownership: takes `change`. Threads: any. Errors: none.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_config_change_free(change: *mut gocore_etcd_config_change) {
     out::free(change);

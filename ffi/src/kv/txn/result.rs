@@ -52,32 +52,24 @@ impl From<TxnResult> for gocore_etcd_txn_result {
 }
 
 /// Whether all conditions held. If so, the results are those of `then_ops`, otherwise those of `else_ops`.
-///
-/// Ownership: borrows `result`; returns false if it is NULL. Threads: any. Errors: none.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_txn_result_succeeded(result: *const gocore_etcd_txn_result) -> bool {
     read_handle_or(result, false, |result| result.succeeded)
 }
 
 /// The revision of the transaction. 0 for a nested one.
-///
-/// Ownership: borrows `result`; returns 0 if it is NULL. Threads: any. Errors: none.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_txn_result_revision(result: *const gocore_etcd_txn_result) -> i64 {
     read_handle_or(result, 0, |result| result.revision)
 }
 
 /// The number of operations that were run.
-///
-/// Ownership: borrows `result`; returns 0 if it is NULL. Threads: any. Errors: none.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_txn_result_len(result: *const gocore_etcd_txn_result) -> usize {
     read_handle_or(result, 0, |result| result.results.len())
 }
 
 /// The kind of operation `index`: one of GOCORE_ETCD_OP_…. 0 beyond the last.
-///
-/// Ownership: borrows `result`; returns 0 if it is NULL. Threads: any. Errors: none.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_txn_result_kind(result: *const gocore_etcd_txn_result, index: usize) -> i32 {
     read_handle_or(result, 0, |result| match result.results.get(index) {
@@ -93,8 +85,6 @@ pub extern "C" fn gocore_etcd_txn_result_kind(result: *const gocore_etcd_txn_res
 
 /// The number of entries that operation `index` read: those of a get, or the previous ones of an operation that asks
 /// for them. 0 for any other kind of operation.
-///
-/// Ownership: borrows `result`; returns 0 if it is NULL. Threads: any. Errors: none.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_txn_result_entries_len(result: *const gocore_etcd_txn_result, index: usize) -> usize {
     read_handle_or(result, 0, |result| entries_read_by_op(result, index).len())
@@ -102,7 +92,7 @@ pub extern "C" fn gocore_etcd_txn_result_entries_len(result: *const gocore_etcd_
 
 /// Entry number `entry` of those that operation `index` read, or NULL if there is none.
 ///
-/// Ownership: borrowed from `result`; NULL if `result` is NULL. Threads: any. Errors: none.
+/// Ownership: borrowed from `result`.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_txn_result_entry(
     result: *const gocore_etcd_txn_result,
@@ -113,8 +103,6 @@ pub extern "C" fn gocore_etcd_txn_result_entry(
 }
 
 /// The number of keys that operation `index` deleted. 0 for any other kind of operation.
-///
-/// Ownership: borrows `result`; returns 0 if it is NULL. Threads: any. Errors: none.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_txn_result_deleted(result: *const gocore_etcd_txn_result, index: usize) -> u64 {
     read_handle_or(result, 0, |result| match result.results.get(index) {
@@ -126,7 +114,7 @@ pub extern "C" fn gocore_etcd_txn_result_deleted(result: *const gocore_etcd_txn_
 
 /// The result of the nested transaction that operation `index` ran, or NULL for any other kind of operation.
 ///
-/// Ownership: borrowed from `result`; NULL if `result` is NULL. Threads: any. Errors: none.
+/// Ownership: borrowed from `result`.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_txn_result_txn(
     result: *const gocore_etcd_txn_result,
@@ -139,8 +127,6 @@ pub extern "C" fn gocore_etcd_txn_result_txn(
 }
 
 /// Frees a result and everything in it. NULL is allowed.
-///
-/// Ownership: takes `result`. Threads: any. Errors: none.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_txn_result_free(result: *mut gocore_etcd_txn_result) {
     out::free(result);

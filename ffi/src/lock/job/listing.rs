@@ -96,15 +96,7 @@ pub type gocore_etcd_jobs_callback = Option<
     ),
 >;
 
-/// As gocore_etcd_jobs_list, without waiting: `callback` runs exactly once with the result, possibly before this
-/// returns.
-///
-/// The other parameters are those of gocore_etcd_jobs_list.
-///
-/// Ownership: the callback owns its listing and error; `user_data` is freed by `user_free` after the callback, or
-/// before this returns an error; the caller frees `*err`. Threads: any; never waits. Errors: INVALID_ARGUMENT; CLOSED
-/// if the client is already closed; RESOURCE_EXHAUSTED if the system provides no thread. After an error the callback
-/// never runs.
+/// As gocore_etcd_jobs_list, with a callback that frees its listing and error. See CALLS WITH A CALLBACK.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_jobs_list_async(
     client: *mut gocore_etcd_client,
@@ -130,8 +122,6 @@ pub extern "C" fn gocore_etcd_jobs_list_async(
 }
 
 /// The number of jobs.
-///
-/// Ownership: borrows `listing`; returns 0 if it is NULL. Threads: any. Errors: none.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_job_listing_len(listing: *const gocore_etcd_job_listing) -> usize {
     read_handle_or(listing, 0, |listing| listing.0.len())
@@ -139,7 +129,7 @@ pub extern "C" fn gocore_etcd_job_listing_len(listing: *const gocore_etcd_job_li
 
 /// The job at `index`, or NULL beyond the last.
 ///
-/// Ownership: borrowed from `listing`; NULL if `listing` is NULL. Threads: any. Errors: none.
+/// Ownership: borrowed from `listing`.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_job_listing_job(
     listing: *const gocore_etcd_job_listing,
@@ -149,8 +139,6 @@ pub extern "C" fn gocore_etcd_job_listing_job(
 }
 
 /// Frees a listing and its jobs. NULL is allowed.
-///
-/// Ownership: takes `listing`. Threads: any. Errors: none.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_job_listing_free(listing: *mut gocore_etcd_job_listing) {
     out::free(listing);
@@ -158,8 +146,7 @@ pub extern "C" fn gocore_etcd_job_listing_free(listing: *mut gocore_etcd_job_lis
 
 /// The name of the job. `*len` (which may be NULL) is its length.
 ///
-/// Ownership: a UTF-8 string that lives as long as the listing of `job`; NULL and 0 if `job` is NULL. Threads: any.
-/// Errors: none.
+/// Ownership: a UTF-8 string that lives as long as the listing of `job`.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_job_name(job: *const gocore_etcd_job, len: *mut usize) -> *const c_char {
     let len = OutValue::new(len);
@@ -167,16 +154,12 @@ pub extern "C" fn gocore_etcd_job_name(job: *const gocore_etcd_job, len: *mut us
 }
 
 /// The due time of the run, in milliseconds since 1970.
-///
-/// Ownership: borrows `job`; returns 0 if it is NULL. Threads: any. Errors: none.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_job_due_ms(job: *const gocore_etcd_job) -> i64 {
     read_handle_or(job, 0, |job| unix_millis(job.value.due))
 }
 
 /// GOCORE_ETCD_JOB_RUNNING, _SUCCEEDED, _FAILED or _INTERRUPTED.
-///
-/// Ownership: borrows `job`; returns 0 if it is NULL. Threads: any. Errors: none.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_job_state(job: *const gocore_etcd_job) -> i32 {
     read_handle_or(job, 0, |job| state_number(job.value.state))
@@ -184,8 +167,7 @@ pub extern "C" fn gocore_etcd_job_state(job: *const gocore_etcd_job) -> i32 {
 
 /// Why the run failed. Empty in other states. `*len` (which may be NULL) is its length.
 ///
-/// Ownership: a UTF-8 string that lives as long as the listing of `job`; NULL and 0 if `job` is NULL. Threads: any.
-/// Errors: none.
+/// Ownership: a UTF-8 string that lives as long as the listing of `job`.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_job_reason(job: *const gocore_etcd_job, len: *mut usize) -> *const c_char {
     let len = OutValue::new(len);
@@ -193,8 +175,6 @@ pub extern "C" fn gocore_etcd_job_reason(job: *const gocore_etcd_job, len: *mut 
 }
 
 /// 1 for the first run of this due time.
-///
-/// Ownership: borrows `job`; returns 0 if it is NULL. Threads: any. Errors: none.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_job_attempt(job: *const gocore_etcd_job) -> i64 {
     read_handle_or(job, 0, |job| job.value.attempt.into())
@@ -202,8 +182,7 @@ pub extern "C" fn gocore_etcd_job_attempt(job: *const gocore_etcd_job) -> i64 {
 
 /// The name of the host that ran it. Empty if it is unknown. `*len` (which may be NULL) is its length.
 ///
-/// Ownership: a UTF-8 string that lives as long as the listing of `job`; NULL and 0 if `job` is NULL. Threads: any.
-/// Errors: none.
+/// Ownership: a UTF-8 string that lives as long as the listing of `job`.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_job_host(job: *const gocore_etcd_job, len: *mut usize) -> *const c_char {
     let len = OutValue::new(len);
@@ -211,32 +190,24 @@ pub extern "C" fn gocore_etcd_job_host(job: *const gocore_etcd_job, len: *mut us
 }
 
 /// The id of the process that ran it.
-///
-/// Ownership: borrows `job`; returns 0 if it is NULL. Threads: any. Errors: none.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_job_pid(job: *const gocore_etcd_job) -> i64 {
     read_handle_or(job, 0, |job| job.value.pid.into())
 }
 
 /// When the run started, in milliseconds since 1970 by the clock of its host.
-///
-/// Ownership: borrows `job`; returns 0 if it is NULL. Threads: any. Errors: none.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_job_started_ms(job: *const gocore_etcd_job) -> i64 {
     read_handle_or(job, 0, |job| unix_millis(job.value.started))
 }
 
 /// How long the run took. 0 while it runs, and if it was interrupted.
-///
-/// Ownership: borrows `job`; returns 0 if it is NULL. Threads: any. Errors: none.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_job_duration_ms(job: *const gocore_etcd_job) -> i64 {
     read_handle_or(job, 0, |job| job.value.duration.map_or(0, |duration| duration.as_millis() as i64))
 }
 
 /// The fencing token of the run's lock.
-///
-/// Ownership: borrows `job`; returns 0 if it is NULL. Threads: any. Errors: none.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_job_token(job: *const gocore_etcd_job) -> i64 {
     read_handle_or(job, 0, |job| job.value.token)

@@ -47,16 +47,10 @@ pub extern "C" fn gocore_etcd_registration_on_state(
     )
 }
 
-/// As gocore_etcd_registration_update, without waiting: `callback` runs exactly once with the result, possibly before
-/// this returns.
+/// As gocore_etcd_registration_update, with a callback that frees its error. See CALLS WITH A CALLBACK.
 ///
-/// The other parameters are those of gocore_etcd_registration_update.
-///
-/// Ownership: borrows `registration`, which may be freed at once: it is then deregistered after the change; `update` is
-/// only read during the call; the callback owns its error; `user_data` is freed by `user_free` after the callback, or
-/// before this returns an error; the caller frees `*err`. Threads: any; never waits. Errors: INVALID_ARGUMENT: nothing
-/// changes; RESOURCE_EXHAUSTED if the system provides no thread: the change is made nevertheless. After an error the
-/// callback never runs.
+/// Ownership: if `registration` is freed meanwhile, it is deregistered after the change. Errors: after INVALID_ARGUMENT
+/// nothing changes. After RESOURCE_EXHAUSTED the change is made nevertheless.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_registration_update_async(
     registration: *mut gocore_etcd_registration,
@@ -82,16 +76,10 @@ pub extern "C" fn gocore_etcd_registration_update_async(
     })
 }
 
-/// As gocore_etcd_registration_pause, without waiting: `callback` runs exactly once with the result, possibly before
-/// this returns.
+/// As gocore_etcd_registration_pause, with a callback that frees its error. See CALLS WITH A CALLBACK.
 ///
-/// The other parameters are those of gocore_etcd_registration_pause.
-///
-/// Ownership: borrows `registration`, which the caller must still free and may free at once: it is then deregistered;
-/// the callback owns its error; `user_data` is freed by `user_free` after the callback, or before this returns an
-/// error; the caller frees `*err`. Threads: any; never waits. Errors: INVALID_ARGUMENT: nothing changes;
-/// RESOURCE_EXHAUSTED if the system provides no thread: the instance is removed nevertheless. After an error the
-/// callback never runs.
+/// Ownership: if `registration` is freed meanwhile, it is deregistered. Errors: after INVALID_ARGUMENT nothing changes.
+/// After RESOURCE_EXHAUSTED the instance is removed nevertheless.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_registration_pause_async(
     registration: *mut gocore_etcd_registration,
@@ -108,14 +96,10 @@ pub extern "C" fn gocore_etcd_registration_pause_async(
     })
 }
 
-/// As gocore_etcd_registration_resume, without waiting: `callback` runs exactly once with the result, possibly before
-/// this returns.
+/// As gocore_etcd_registration_resume, with a callback that frees its error. See CALLS WITH A CALLBACK.
 ///
-/// The other parameters are those of gocore_etcd_registration_resume.
-///
-/// Ownership: borrows `registration`, as gocore_etcd_registration_pause_async does; the callback owns its error;
-/// `user_data` is freed by `user_free` after the callback, or before this returns an error; the caller frees `*err`.
-/// Threads: any; never waits. Errors: those of gocore_etcd_registration_pause_async.
+/// Ownership: if `registration` is freed meanwhile, it is deregistered. Errors: after INVALID_ARGUMENT nothing changes.
+/// After RESOURCE_EXHAUSTED the instance is resumed nevertheless.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_registration_resume_async(
     registration: *mut gocore_etcd_registration,
@@ -132,15 +116,9 @@ pub extern "C" fn gocore_etcd_registration_resume_async(
     })
 }
 
-/// As gocore_etcd_registration_deregister, without waiting: `callback` runs exactly once with the result, possibly
-/// before this returns.
+/// As gocore_etcd_registration_deregister, with a callback that frees its error. See CALLS WITH A CALLBACK.
 ///
-/// The other parameters are those of gocore_etcd_registration_deregister.
-///
-/// Ownership: borrows `registration`, which the caller must still free and may free at once; the callback owns its
-/// error; `user_data` is freed by `user_free` after the callback, or before this returns an error; the caller frees
-/// `*err`. Threads: any; never waits. Errors: INVALID_ARGUMENT; RESOURCE_EXHAUSTED if the system provides no thread.
-/// After an error the callback never runs.
+/// Ownership: `registration` must still be freed.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_registration_deregister_async(
     registration: *mut gocore_etcd_registration,
