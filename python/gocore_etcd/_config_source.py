@@ -4,9 +4,12 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 from datetime import UTC, datetime
-from typing import Any
+from typing import TYPE_CHECKING
 
 from ._native import Document
+
+if TYPE_CHECKING:
+    from ._native import _VersionFields
 
 
 @dataclass(frozen=True, slots=True)
@@ -56,9 +59,9 @@ class ConfigVersion:
     """The size of this version's stored content in bytes; 0 for a deletion."""
 
 
-def convert_versions(versions: list[tuple[Any, ...]]) -> list[ConfigVersion]:
+def convert_versions(versions: list[_VersionFields]) -> list[ConfigVersion]:
     """Convert the native versions."""
     return [
-        ConfigVersion(version, revision, datetime.fromtimestamp(time, UTC), *rest)
-        for version, revision, time, *rest in versions
+        ConfigVersion(version, revision, datetime.fromtimestamp(time, UTC), user, host, action, text, by_others, size)
+        for version, revision, time, user, host, action, text, by_others, size in versions
     ]

@@ -4,7 +4,10 @@ from __future__ import annotations
 
 import enum
 from dataclasses import dataclass
-from typing import Any, Final, TypeAlias
+from typing import TYPE_CHECKING, Final, TypeAlias
+
+if TYPE_CHECKING:
+    from ._native import _CandidacyState, _LeaderFields
 
 
 @dataclass(frozen=True, slots=True)
@@ -68,20 +71,16 @@ class Again(enum.Enum):
 AGAIN: Final = Again.AGAIN
 """Returned by the function passed to ``run_as_leader`` in order to resign, let others lead, and campaign again."""
 
-_STATES: Final[dict[str, type[CandidacyState]]] = {
-    "waiting": Waiting,
-    "leading": Leading,
-    "lost": Lost,
-    "resigned": Resigned,
-}
 
-
-def convert_leader(answer: tuple[Any, ...] | None) -> Leader | None:
+def convert_leader(answer: _LeaderFields | None) -> Leader | None:
     """Convert the native leader; None if there is no leader."""
     return None if answer is None else Leader(*answer)
 
 
-def convert_state(state: tuple[Any, ...]) -> CandidacyState:
+def convert_state(state: _CandidacyState) -> CandidacyState:
     """Convert the native state of a candidacy."""
-    name, *fields = state
-    return _STATES[name](*fields)
+    if state[0] == "waiting":
+        return Waiting(state[1])
+    if state[0] == "leading":
+        return Leading(state[1])
+    return Lost() if state[0] == "lost" else Resigned()

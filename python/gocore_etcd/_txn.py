@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, replace
-from typing import TYPE_CHECKING, Any, Literal, TypeAlias, TypedDict, TypeVar, Union, Unpack
+from typing import TYPE_CHECKING, Literal, TypeAlias, TypedDict, TypeVar, Union, Unpack
 
 from ._errors import invalid
 from ._internal.shared.arguments import Key, Value, key_bytes, lease_id, value_bytes
@@ -12,6 +12,7 @@ from ._native import Guard, KeyValue
 
 if TYPE_CHECKING:
     from ._internal.lease.calls import LeaseBase
+    from ._native import _ListingFields, _TxnFields
 
 Order: TypeAlias = Literal["key", "create_revision", "mod_revision", "version", "value"]
 """The order of the keys in a response: by a field of :class:`KeyValue`."""
@@ -327,7 +328,7 @@ class TxnResult:
         return self.succeeded
 
 
-def convert_listing(answer: tuple[Any, ...]) -> Listing:
+def convert_listing(answer: _ListingFields) -> Listing:
     """Convert the native listing."""
     return Listing(*answer)
 
@@ -337,8 +338,8 @@ def convert_put_result(answer: tuple[int, KeyValue | None]) -> PutResult:
     return PutResult(*answer)
 
 
-def convert_txn_result(answer: tuple[Any, ...]) -> TxnResult:
+def convert_txn_result(answer: _TxnFields) -> TxnResult:
     """Convert the native result of a transaction."""
     succeeded, revision, results = answer
-    results = [convert_txn_result(each) if isinstance(each, tuple) else each for each in results]
-    return TxnResult(succeeded, revision, results)
+    converted = [convert_txn_result(each) if isinstance(each, tuple) else each for each in results]
+    return TxnResult(succeeded, revision, converted)

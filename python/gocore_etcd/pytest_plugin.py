@@ -45,7 +45,7 @@ def _deregister_leftovers(etcd: Etcd) -> None:
     """
     from ._errors import EtcdError  # noqa: PLC0415
     from ._internal.shared import lifetime  # noqa: PLC0415
-    from ._internal.shared.call import Call, discard_result, run_sync  # noqa: PLC0415
+    from ._internal.shared.call import Call, run_sync, unchanged_result  # noqa: PLC0415
     from ._time import USE_DEFAULT_TIMEOUT  # noqa: PLC0415
 
     ports = [endpoint[endpoint.rindex(":") :] for endpoint in etcd.endpoints]
@@ -57,7 +57,7 @@ def _deregister_leftovers(etcd: Etcd) -> None:
                 kept.drop(native)
                 release = partial(native.release, USE_DEFAULT_TIMEOUT)
                 with suppress(EtcdError):
-                    run_sync(Call("registration.deregister", release, discard_result, cancellable=False))
+                    run_sync(Call("registration.deregister", release, unchanged_result, cancellable=False))
 
 
 @pytest.fixture(scope="session")

@@ -102,7 +102,7 @@ pub(crate) fn cluster_revision(py: Python<'_>, client: &Client, timeout_ns: Opti
     prepare(py, client, Call::read("cluster.revision", timeout_ns), |cluster| async move { cluster.revision().await })
 }
 
-/// Starts a compaction.
+/// Starts a compaction; the result is None.
 #[pyfunction]
 pub(crate) fn cluster_compact(
     py: Python<'_>,
@@ -110,12 +110,10 @@ pub(crate) fn cluster_compact(
     timeout_ns: Option<i64>,
     revision: i64,
 ) -> PyResult<Operation> {
-    prepare(
-        py,
-        client,
-        Call::write("cluster.compact", timeout_ns),
-        |cluster| async move { cluster.compact(revision).await },
-    )
+    prepare(py, client, Call::write("cluster.compact", timeout_ns), |cluster| async move {
+        // pyo3 would convert `()` to an empty tuple.
+        cluster.compact(revision).await.map(|()| None::<()>)
+    })
 }
 
 /// Starts a raw call; the result is the encoded response. The timeout applies to the request and not to the `Operation`

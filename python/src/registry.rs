@@ -93,19 +93,22 @@ registration_and_publication_methods! { Registration, "registration", start_set_
     }
 } }
 
-/// Starts registering an instance; the result is a `Registration`.
+/// Starts registering an instance; the result is a `Registration`. `exclusive` refuses an id that is already
+/// registered, instead of taking it over.
 #[pyfunction]
+#[pyo3(signature = (client, timeout_ns, info, ttl, *, exclusive, background, check))]
+#[expect(clippy::too_many_arguments, reason = "Python passes the options by name")]
 pub(crate) fn registry_register(
     py: Python<'_>,
     client: &Client,
     timeout_ns: Option<i64>,
     info: DescriptorArgument,
     ttl: u64,
-    flags: (bool, bool),
+    exclusive: bool,
+    background: bool,
     check: Option<&HealthCheck>,
 ) -> PyResult<Operation> {
-    // `exclusive` refuses an id that is already registered, instead of taking it over.
-    let (op, (exclusive, background)) = ("registry.register", flags);
+    let op = "registry.register";
     catch_errors(py, op, || {
         let connection = client.connection(op)?.clone();
         // The core crate applies the timeout itself. If it expires, the error reports what prevented the registration.

@@ -18,16 +18,25 @@ use crate::shared::operation::Operation;
 
 const OP: &str = "kv.watch";
 
-/// (prev_kv, no_put, no_delete, lossless)
-type Flags = (bool, bool, bool, bool);
+/// Python's `WatchOptions`.
+#[derive(FromPyObject)]
+pub(crate) struct OptionsArgument {
+    prev_kv: bool,
+    no_put: bool,
+    no_delete: bool,
+    lossless: bool,
+    tolerate_proxy: bool,
+}
 
-fn options((prev_kv, no_put, no_delete, lossless): Flags, tolerate_proxy: bool) -> WatchOptions {
-    WatchOptions::new()
-        .prev_kv(prev_kv)
-        .no_put(no_put)
-        .no_delete(no_delete)
-        .lossless(lossless)
-        .tolerate_proxy(tolerate_proxy)
+impl From<OptionsArgument> for WatchOptions {
+    fn from(options: OptionsArgument) -> Self {
+        Self::new()
+            .prev_kv(options.prev_kv)
+            .no_put(options.no_put)
+            .no_delete(options.no_delete)
+            .lossless(options.lossless)
+            .tolerate_proxy(options.tolerate_proxy)
+    }
 }
 
 /// Starts a watch. It yields a `Snapshot`, `Changes` or `Connected`.
@@ -37,12 +46,11 @@ pub(crate) fn kv_watch(
     client: &Client,
     wanted: RangeArgument,
     start_revision: i64,
-    flags: Flags,
-    tolerate_proxy: bool,
+    options: OptionsArgument,
 ) -> PyResult<EventStream> {
     catch_errors(py, OP, || {
         let connection = client.connection(OP)?;
-        let options = options(flags, tolerate_proxy).start_revision(start_revision);
+        let options = WatchOptions::from(options).start_revision(start_revision);
         Ok(updates(&connection.runtime, connection.client.kv().watch_with(wanted.into_range(OP)?, options)?))
     })
 }
@@ -53,14 +61,11 @@ pub(crate) fn kv_watch_from_now(
     py: Python<'_>,
     client: &Client,
     wanted: RangeArgument,
-    flags: Flags,
-    tolerate_proxy: bool,
+    options: OptionsArgument,
 ) -> PyResult<Operation> {
     catch_errors(py, OP, || {
         let (runtime, range) = (client.connection(OP)?.runtime.clone(), wanted.into_range(OP)?);
-        let start = |client: core::Client| async move {
-            client.kv().watch_from_now(range, options(flags, tolerate_proxy)).await
-        };
+        let start = |client: core::Client| async move { client.kv().watch_from_now(range, options.into()).await };
         let convert = move |py: Python<'_>, watch| updates(&runtime, watch).into_py_any(py);
         client.prepare(Call::read(OP, USE_DEFAULT_TIMEOUT), start, convert)
     })

@@ -176,7 +176,7 @@ class ClientBase:
         if program.is_crashing():
             native.note_crash()
 
-        def start() -> _native.Operation:
+        def start() -> _native.Operation[None]:
             operation = _native.client_close(native, nanos)
             self._closing = True
             for work in self._running_work.all():
@@ -195,7 +195,7 @@ class ClientBase:
     def _note_crash(self) -> None:
         self._native_client("client.close").note_crash()
 
-    def _begin_close(self) -> _native.Operation:
+    def _begin_close(self) -> _native.Operation[None]:
         operation = _native.client_close(self._native_client("client.close"), USE_DEFAULT_TIMEOUT)
         self._closing = True
         for work in self._running_work.all():

@@ -2,18 +2,19 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
 from gocore_etcd import _native
 from gocore_etcd._cluster import Member, MemberStatus
 from gocore_etcd._internal.shared.arguments import check_str
-from gocore_etcd._internal.shared.call import Call, discard_result, unchanged_result
+from gocore_etcd._internal.shared.call import Call, unchanged_result
 from gocore_etcd._internal.shared.client_part import ClientPart
 from gocore_etcd._time import Timeout, request_timeout_ns
 from gocore_etcd._txn import check_revision
 
 if TYPE_CHECKING:
     from gocore_etcd._internal.client import ClientBase
+    from gocore_etcd._native import _MemberFields, _StatusFields
 
 
 class ClusterBase(ClientPart):
@@ -41,7 +42,7 @@ class ClusterBase(ClientPart):
     def _compact(self, revision: int, timeout: Timeout) -> Call[None]:
         op, native = "cluster.compact", self._native
         nanos, number = request_timeout_ns(op, timeout), check_revision(op, "revision", revision)
-        return Call(op, lambda: _native.cluster_compact(native, nanos, number), discard_result)
+        return Call(op, lambda: _native.cluster_compact(native, nanos, number), unchanged_result)
 
 
 def raw_call(client: ClientBase, method: str, request: bytes | bytearray | memoryview, timeout: Timeout) -> Call[bytes]:
@@ -58,12 +59,12 @@ def add_members(client: ClientBase) -> Call[None]:
     """Make a client use the members that its cluster names, besides its own endpoints."""
     op = "cluster.members"
     native = client._native_client(op)  # noqa: SLF001
-    return Call(op, lambda: _native.cluster_add_members(native), discard_result)
+    return Call(op, lambda: _native.cluster_add_members(native), unchanged_result)
 
 
-def _read_members(answer: list[Any]) -> list[Member]:
+def _read_members(answer: list[_MemberFields]) -> list[Member]:
     return [Member(*fields) for fields in answer]
 
 
-def _read_status(answer: list[Any]) -> list[MemberStatus]:
+def _read_status(answer: list[tuple[_MemberFields, _StatusFields]]) -> list[MemberStatus]:
     return [MemberStatus(Member(*member), **fields) for member, fields in answer]

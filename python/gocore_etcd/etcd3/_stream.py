@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, TypeAlias
 
 import gocore_etcd
 from gocore_etcd import Change, Changes, Connected, Key, KeyValue, Range
+from gocore_etcd._internal.kv.calls import WatchOptions
 from gocore_etcd._internal.shared.call import run_sync
 
 from . import etcdrpc
@@ -64,17 +65,23 @@ class Stream:
         self.has_ended = self.is_cancelled = False
         left_out = set(map(etcdrpc.WatchCreateRequest.FilterType, filters or ()))
         keys = Range.between(key or b"\0", range_end or b"")
-        request, lossless = etcdrpc.WatchCreateRequest, True
-        flags = (bool(prev_kv), request.NOPUT in left_out, request.NODELETE in left_out, lossless)
+        request = etcdrpc.WatchCreateRequest
+        options = WatchOptions(
+            prev_kv=bool(prev_kv),
+            no_put=request.NOPUT in left_out,
+            no_delete=request.NODELETE in left_out,
+            lossless=True,
+            tolerate_proxy=True,
+        )
         try:
             with connection.use_for_watch() as client:
                 if start_revision:
                     # This also raises the error of an outage. A missing permission is reported by the watch.
                     with suppress(gocore_etcd.PermissionDeniedError):
                         self._started_at = client.kv.list(Range.key(keys.first, count_only=True)).revision
-                    self._events = client.kv._watch(keys, start_revision, flags, tolerate_proxy=True)  # noqa: SLF001
+                    self._events = client.kv._watch(keys, start_revision, options)  # noqa: SLF001
                 else:
-                    self._events = run_sync(client.kv._watch_from_now(keys, flags, tolerate_proxy=True))  # noqa: SLF001
+                    self._events = run_sync(client.kv._watch_from_now(keys, options))  # noqa: SLF001
         except ConnectionTimeoutError as error:
             raise WatchTimedOut(*error.args) from error.__cause__
 

@@ -36,6 +36,8 @@ registration_and_publication_methods! { Publication, "publication", start_public
 
 /// Starts publishing a key; the result is a `Publication`.
 #[pyfunction]
+#[pyo3(signature = (client, timeout_ns, key, value, ttl, *, exclusive, background))]
+#[expect(clippy::too_many_arguments, reason = "Python passes the options by name")]
 pub(crate) fn kv_publish(
     py: Python<'_>,
     client: &Client,
@@ -43,9 +45,10 @@ pub(crate) fn kv_publish(
     key: &[u8],
     value: &[u8],
     ttl: u64,
-    flags: (bool, bool),
+    exclusive: bool,
+    background: bool,
 ) -> PyResult<Operation> {
-    let (call, (exclusive, background)) = (Call::write("kv.publish", timeout_ns).with_key(key), flags);
+    let call = Call::write("kv.publish", timeout_ns).with_key(key);
     let options = PublishOptions::new().exclusive(exclusive).background(background);
     let (key, value, ttl) = (key.to_vec(), value.to_vec(), Duration::from_nanos(ttl));
     catch_errors(py, call.op, || {

@@ -217,8 +217,8 @@ def test_an_unclosed_client_causes_a_warning_and_is_closed(endpoint, prefix, loc
 def test_an_operation_without_references_is_cancelled(client, other_client, lock_queue, until):
     # As if a signal had interrupted the caller before it could store the operation.
     with other_client.lock("k", ttl=30):
-        ttl_ns, not_shared, unused_waiter_id = 30 * 10**9, (False, None), 10**9
-        operation = gocore_etcd._native.lock_acquire(client._handle, None, "k", ttl_ns, not_shared)
+        ttl_ns, unused_waiter_id = 30 * 10**9, 10**9
+        operation = gocore_etcd._native.lock_acquire(client._handle, None, "k", ttl_ns, shared=False, limit=None)
         gocore_etcd._internal.shared.dispatch.process_state().queue.post(operation, unused_waiter_id)
         del operation
         until(lambda: len(lock_queue("k")) == 1)

@@ -1,11 +1,12 @@
-"""A mistake that type checkers must report, and what they must accept.
+"""Mistakes that type checkers must report, and what they must accept.
 
 ``cargo xtask check`` runs mypy, which fails if there is no mistake to ignore.
 """
 
 import asyncio
 
-from gocore_etcd import Client, Run, Subscription, aio
+from gocore_etcd import Client, Run, Subscription, _native, aio
+from gocore_etcd._internal.shared.call import Call, unchanged_result
 
 
 async def unlock_without_await(client: aio.Client) -> None:
@@ -27,3 +28,7 @@ def guard_with_a_run(client: Client, run: Run) -> None:
 
 async def guard_with_an_async_run(client: aio.Client, run: aio.Run) -> None:
     await client.kv.txn(guard=run)
+
+
+def renew_that_lists_leases(client: _native.Client) -> Call[float]:
+    return Call("leases.renew", lambda: _native.leases_list(client, None), unchanged_result)  # type: ignore[misc]

@@ -124,7 +124,7 @@ def test_a_forked_child_cannot_take_the_result_of_the_parents_call(script):
         from gocore_etcd._internal.shared import dispatch
         warnings.simplefilter("ignore")
         client = Client(ENDPOINT, prefix=PREFIX)
-        operation = _native.lock_acquire(client._handle, None, "k", 30 * 10**9, (False, None))
+        operation = _native.lock_acquire(client._handle, None, "k", 30 * 10**9, shared=False, limit=None)
         answer = dispatch.state_for_blocking_call("test").queue.wait(operation, 10 * 10**9)
         pid = os.fork()
         if pid == 0:

@@ -113,8 +113,8 @@ def test_calls_and_handlers_work_while_another_thread_imports_asyncio(client, mo
             assert received.get(timeout=WAIT_TIMEOUT).identity == "me"
 
 
-EXCLUSIVE = (False, None)
-"""The (shared, limit) argument of an ordinary lock."""
+EXCLUSIVE = {"shared": False, "limit": None}
+"""The options of an ordinary lock."""
 
 
 def start_operation(start):
@@ -126,7 +126,7 @@ def start_operation(start):
 
 def test_an_answer_that_has_arrived_still_reaches_its_waiter(client, until, lock_queue):
     operation, waiter = (
-        start_operation(lambda: _native.lock_acquire(client._handle, None, "k", TTL, EXCLUSIVE)),
+        start_operation(lambda: _native.lock_acquire(client._handle, None, "k", TTL, **EXCLUSIVE)),
         _call.LockWaiter(),
     )
     until(lambda: len(lock_queue("k")) == 1)
@@ -153,7 +153,7 @@ def test_an_operation_that_was_not_started_runs_only_if_it_releases_something(cl
 
 @pytest.mark.parametrize("ends", ["cancelled", "without references", "with an unknown waiter"])
 def test_a_lock_without_a_waiter_is_released(client, until, lock_queue, ends):
-    operation = start_operation(lambda: _native.lock_acquire(client._handle, None, "k", TTL, EXCLUSIVE))
+    operation = start_operation(lambda: _native.lock_acquire(client._handle, None, "k", TTL, **EXCLUSIVE))
     until(lambda: len(lock_queue("k")) == 1)
     # By now, the answer to the request that has written this key has arrived.
     client.kv.get("/none")

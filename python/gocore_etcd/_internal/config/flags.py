@@ -6,7 +6,7 @@ import argparse
 import sys
 from functools import partial
 from itertools import pairwise
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, TypeVar
 
 from gocore_etcd._errors import InvalidArgumentError
 
@@ -14,6 +14,8 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
 
     from gocore_etcd import _native
+
+V = TypeVar("V")
 
 
 class _ExactName(str):
@@ -52,7 +54,7 @@ class _SetFlag(argparse.Action):
         return self.option_strings[0]
 
 
-def add_flags(parser: argparse.ArgumentParser, manager: _native.ConfigManager) -> None:
+def add_flags(parser: argparse.ArgumentParser, manager: _native.ConfigManager[V]) -> None:
     """Add a group with the flags of a configuration manager."""
     group = parser.add_argument_group("settings")
     without_default = {}

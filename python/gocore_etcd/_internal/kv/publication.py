@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING, ClassVar, TypeVar
 
 from gocore_etcd._errors import ClosedError, ConflictError, WrongContextError
 from gocore_etcd._internal.shared.arguments import Value, value_bytes
-from gocore_etcd._internal.shared.call import Call, discard_result
+from gocore_etcd._internal.shared.call import Call, unchanged_result
 from gocore_etcd._internal.shared.events import Events
 from gocore_etcd._internal.shared.handlers import Subscription
 from gocore_etcd._internal.shared.job_interruption import note_closed_error
@@ -70,12 +70,12 @@ class PublishedBase(ReleasableBase):
     def _set_paused(self, timeout: Timeout, *, is_paused: bool) -> Call[None]:
         op = f"{self._op}.pause" if is_paused else f"{self._op}.resume"
         native, nanos = self._native, request_timeout_ns(op, timeout)
-        return Call(op, lambda: native.pause(nanos, is_paused), discard_result)
+        return Call(op, lambda: native.pause(nanos, is_paused), unchanged_result)
 
     def _release(self, timeout: Timeout) -> Call[None]:
         call = super()._release(timeout)
 
-        def start() -> Operation:
+        def start() -> Operation[object]:
             operation = call.start()
             self._client._kept_keys.drop(self._native)  # noqa: SLF001
             return operation
@@ -110,4 +110,4 @@ class PublicationBase(PublishedBase):
     def _update(self, value: Value, timeout: Timeout) -> Call[None]:
         op, native = "publication.update", self._native
         content, nanos = value_bytes("value", value), request_timeout_ns(op, timeout)
-        return Call(op, lambda: native.update(nanos, content), discard_result)
+        return Call(op, lambda: native.update(nanos, content), unchanged_result)

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 from gocore_etcd import _native
 from gocore_etcd._errors import invalid
 from gocore_etcd._internal.shared.arguments import lease_id
-from gocore_etcd._internal.shared.call import Call, discard_result, unchanged_result
+from gocore_etcd._internal.shared.call import Call, unchanged_result
 from gocore_etcd._internal.shared.client_part import ClientPart
 from gocore_etcd._leases import LeaseInfo
 from gocore_etcd._time import Seconds, Timeout, nanoseconds, request_timeout_ns
@@ -53,7 +53,7 @@ class LeasesBase(ClientPart):
     def _revoke(self, lease: LeaseBase | int, timeout: Timeout) -> Call[None]:
         op, native = "leases.revoke", self._native
         nanos, checked_id = request_timeout_ns(op, timeout), _checked_id(op, lease)
-        return Call(op, lambda: _native.leases_revoke(native, nanos, checked_id), discard_result)
+        return Call(op, lambda: _native.leases_revoke(native, nanos, checked_id), unchanged_result)
 
 
 def _checked_id(op: str, lease: LeaseBase | int) -> int:

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from functools import partial
 from typing import TYPE_CHECKING, TypeVar
 
 from gocore_etcd import _native
@@ -55,4 +54,4 @@ def grant(
     """Grant a lease."""
     op = "lease.grant"
     native, nanos, ttl_nanos = client._native_client(op), request_timeout_ns(op, timeout), nanoseconds(op, "ttl", ttl)  # noqa: SLF001
-    return Call(op, lambda: _native.lease_grant(native, nanos, ttl_nanos), partial(make_lease, client))
+    return Call(op, lambda: _native.lease_grant(native, nanos, ttl_nanos), lambda lease: make_lease(client, lease))

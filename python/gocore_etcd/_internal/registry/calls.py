@@ -2,13 +2,12 @@
 
 from __future__ import annotations
 
-from functools import partial
 from typing import TYPE_CHECKING, TypeVar
 
 from gocore_etcd import _native
 from gocore_etcd._internal.kv.publication import PublishedBase
 from gocore_etcd._internal.shared.arguments import check_str, check_str_map
-from gocore_etcd._internal.shared.call import Call, discard_result
+from gocore_etcd._internal.shared.call import Call, unchanged_result
 from gocore_etcd._registry import Descriptor
 from gocore_etcd._time import Seconds, Timeout, nanoseconds, request_timeout_ns
 
@@ -44,7 +43,7 @@ class RegistrationBase(PublishedBase):
         op, native, nanos = "registration.update", self._native, request_timeout_ns("registration.update", timeout)
         new_address = None if address is None else check_str(op, "address", address)
         new_metadata = None if metadata is None else check_str_map(op, "metadata", metadata)
-        return Call(op, lambda: _native.registration_update(native, nanos, new_address, new_metadata), discard_result)
+        return Call(op, lambda: _native.registration_update(native, nanos, new_address, new_metadata), unchanged_result)
 
 
 def register(  # noqa: PLR0917
@@ -66,7 +65,9 @@ def register(  # noqa: PLR0917
     check_str_map(op, "metadata", descriptor.metadata)
     native, nanos, ttl_nanos = client._native_client(op), request_timeout_ns(op, timeout), nanoseconds(op, "ttl", ttl)  # noqa: SLF001
 
-    def start() -> _native.Operation:
-        return _native.registry_register(native, nanos, descriptor, ttl_nanos, (exclusive, background), check())
+    def start() -> _native.Operation[_native.Registration]:
+        return _native.registry_register(
+            native, nanos, descriptor, ttl_nanos, exclusive=exclusive, background=background, check=check()
+        )
 
-    return Call(op, start, partial(wrap_native, client))
+    return Call(op, start, lambda registration: wrap_native(client, registration))

@@ -19,28 +19,33 @@ if TYPE_CHECKING:
 
     from gocore_etcd._native import Answer, Operation
 
+A = TypeVar("A")
 T = TypeVar("T")
 
 
 class Call(Generic[T]):
-    """A native operation and the conversion of its result, shared by the blocking and the asyncio API."""
+    """A native operation and the conversion of its result, shared by the blocking and the asyncio API.
+
+    mypy checks that ``finish`` accepts the result of the operation. It cannot check the arguments of a ``partial``, so
+    ``finish`` is a function or a lambda.
+    """
 
     __slots__ = ("batchable", "cancellable", "finish", "op", "start")
 
     def __init__(
         self,
         op: str,
-        start: Callable[[], Operation],
-        finish: Callable[[Any], T],
+        start: Callable[[], Operation[A]],
+        finish: Callable[[A], T],
         *,
         cancellable: bool = True,
         batchable: bool = False,
     ) -> None:
         self.op = op
         """The name of the operation in errors."""
-        self.start = start
+        self.start: Callable[[], Operation[object]] = start
         """Prepares the operation. It starts when a caller waits for its answer."""
-        self.finish = finish
+        self.finish: Callable[[Any], T] = finish
         """Converts the native answer to the result."""
         self.cancellable = cancellable
         """Whether the operation is cancelled when the caller gives up. Operations that release something continue."""
@@ -52,10 +57,6 @@ class Call(Generic[T]):
 def unchanged_result(answer: T) -> T:
     """Return the native answer unchanged."""
     return answer
-
-
-def discard_result(_: Any) -> None:
-    """Return None, for a call without a result."""
 
 
 def convert_answer(finish: Callable[[Any], T], answer: Answer) -> T:

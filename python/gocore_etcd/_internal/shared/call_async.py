@@ -60,7 +60,7 @@ class _Mailbox:
         """Return a new number for a call."""
         return next(self._numbers)
 
-    def post(self, number: int, operation: Operation, future: Future[Answer], *, batchable: bool) -> None:
+    def post(self, number: int, operation: Operation[object], future: Future[Answer], *, batchable: bool) -> None:
         """Start the operation. Its answer becomes the result of the future."""
         # A single call starts at once, because there are no others to wait for.
         postpone = batchable and bool(self._batchable)

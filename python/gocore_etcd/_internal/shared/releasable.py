@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, ClassVar
 
 from gocore_etcd._internal.shared.block_exit import BlockExit
-from gocore_etcd._internal.shared.call import Call, discard_result
+from gocore_etcd._internal.shared.call import Call, unchanged_result
 from gocore_etcd._internal.shared.threads import disown
 from gocore_etcd._time import Timeout, request_timeout_ns
 
@@ -68,7 +68,7 @@ class ReleasableBase:
         """Release it."""
         op, native = self._release_op, self._native
         nanos = request_timeout_ns(op, timeout)
-        return Call(op, lambda: native.release(nanos), discard_result, cancellable=False)
+        return Call(op, lambda: native.release(nanos), unchanged_result, cancellable=False)
 
     def _release_at_block_end(self, error: BaseException | None, timeout: Timeout) -> Call[None]:  # noqa: ARG002
         """Release it at the end of a ``with`` block. ``error`` is the exception of the body, if any."""
