@@ -3,7 +3,7 @@
 use gocore_etcd_core::config::RollbackTarget;
 use gocore_etcd_core::config::engine::{Saved, shell_word};
 
-use crate::settings::Settings;
+use crate::connection::Settings;
 
 /// Writes commands of `config` that reach the same etcd as this one, and can be pasted into a shell.
 pub(super) struct Suggestions {

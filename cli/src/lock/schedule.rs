@@ -4,7 +4,7 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use jiff::Timestamp;
 
-use crate::settings::{NO_FIXED_LENGTH, parse_duration};
+use crate::connection::{NO_FIXED_LENGTH, parse_duration};
 
 /// Parses the length of a period.
 pub(super) fn period(text: &str) -> Result<Duration, String> {
