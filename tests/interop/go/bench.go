@@ -69,6 +69,8 @@ func (b *bench) measure(ctx context.Context, operation string, count int) []int6
 	switch operation {
 	case "get":
 		return timeCalls(count, get)
+	case "spawned_get":
+		return inParallel(1, func(int) []int64 { return timeCalls(count, get) })
 	case "put":
 		return timeCalls(count, func() { mustValue(client.Raw().Put(ctx, key, benchValue)) })
 	case "gets":

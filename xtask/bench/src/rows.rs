@@ -59,6 +59,7 @@ pub(crate) enum Unit {
 
 pub(crate) const ROWS: &[Row] = &[
     timed_row("get", 600, &[with_target("get", 0.95)]),
+    timed_row("spawned_get", 600, &[with_target("…, in a spawned task", 0.8)]),
     timed_row("put", 300, &[with_target("put", 0.95)]),
     timed_row("gets", 3200, &[without_target("get, 32 at once")]),
     timed_row("lock", 100, &[with_target("lock + unlock", 0.35)]),

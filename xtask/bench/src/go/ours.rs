@@ -64,21 +64,8 @@ impl Bench {
         match operation {
             "get" => time_each(count, async || kv.get(&*key).await).await,
             "put" => time_each(count, async || kv.put(&*key, VALUE).await).await,
-            "gets" => {
-                let reader = |_| {
-                    let (kv, key) = (kv.clone(), key.clone());
-                    async move {
-                        let mut took = Vec::new();
-                        for _ in 0..count / CONCURRENT_READERS {
-                            let start = Instant::now();
-                            kv.get(&*key).await?;
-                            took.push(start.elapsed());
-                        }
-                        Ok(took)
-                    }
-                };
-                in_parallel(CONCURRENT_READERS, reader).await
-            }
+            "spawned_get" => self.get_in_tasks(1, count).await,
+            "gets" => self.get_in_tasks(CONCURRENT_READERS, count).await,
             "lock" => time_each(count, async || client.lock("free", TTL).await?.unlock().await).await,
             "try_lock" => {
                 let attempt = async || match client.try_lock("held", TTL).await {
@@ -132,6 +119,25 @@ impl Bench {
             "deregister_all" => self.deregister_all().await,
             _ => Err(anyhow!("no such operation: {operation}")),
         }
+    }
+
+    /// The other operations run in `block_on`, as the `main` of `#[tokio::main]` does. A task runs on one of the
+    /// runtime's workers, like the connection.
+    async fn get_in_tasks(&self, tasks: usize, count: usize) -> RoundDurations {
+        let reader = |_| {
+            let kv = self.client.kv();
+            let key = self.client.key(["key"]);
+            async move {
+                let mut took = Vec::new();
+                for _ in 0..count / tasks {
+                    let start = Instant::now();
+                    kv.get(&*key).await?;
+                    took.push(start.elapsed());
+                }
+                Ok(took)
+            }
+        };
+        in_parallel(tasks, reader).await
     }
 
     /// Measures from the start of an unlock until the next owner has the lock. Each owner queues again immediately.
