@@ -42,12 +42,16 @@ impl Package {
         if !fs::read_to_string(&stamp).is_ok_and(|installed| installed == requirements.join(" ")) {
             eprintln!("installing {name} from PyPI, once ...");
             Python::of_machine().run(["-m", "venv", "--clear", &venv.to_string_lossy()])?;
-            let pip = ["-m", "pip", "--quiet", "--disable-pip-version-check", "install"];
-            python.run(pip.into_iter().chain(requirements.iter().copied()))?;
+            pip_install(&python, &requirements)?;
             fs::write(&stamp, requirements.join(" "))?;
         }
         Ok(python)
     }
+}
+
+pub(crate) fn pip_install(python: &Python, requirements: &[&str]) -> Result<()> {
+    let pip = ["-m", "pip", "--quiet", "--disable-pip-version-check", "install"];
+    python.run(pip.into_iter().chain(requirements.iter().copied()))
 }
 
 pub(crate) fn directory() -> PathBuf {

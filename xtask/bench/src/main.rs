@@ -7,6 +7,7 @@
 //! - [`hand_over`]: the same for a lock that goes from one owner to the next
 //! - [`scaling`]: operations whose time must not grow with the amount of data
 //! - [`rolling`]: what a burst of changes in a large service costs a client with a view
+//! - [`sizes`]: what large settings and services cost in Python and C++, beside a baseline
 //! - [`surfaces`]: the same operations through the C and Python interfaces, and through other Python packages
 //! - [`worker`], [`build`]: the processes that run these operations
 //! - [`go`]: the comparison with the Go package go-core/etcd, for `--go`
@@ -29,6 +30,7 @@ mod report;
 mod rolling;
 mod rows;
 mod scaling;
+mod sizes;
 mod surfaces;
 mod table;
 mod work;
@@ -46,7 +48,7 @@ use gocore_etcd_tests::{Etcd, Server, ServerOptions};
 use tokio::runtime::{Builder, Runtime};
 
 use measure::{Samples, Work, alternate};
-use options::Options;
+use options::{Options, Part};
 use report::{Report, Row, Target};
 
 fn main() -> ExitCode {
@@ -98,27 +100,27 @@ async fn measure_all(etcd: &Etcd, options: &Options) -> Result<Report> {
     let plain = PlainClient::connect([endpoint.as_str()], None).await?;
     work::prepare(&plain).await?;
 
-    let rows = match options.surfaces_only || options.rolling_only {
-        true => Vec::new(),
-        false => measure_core(&ours, &other, &plain, time).await?,
-    };
-    let surfaces = match options.core_only || options.rolling_only {
-        true => Vec::new(),
-        false => surfaces::measure(&endpoint, &ours, &plain, options).await?,
-    };
-    // Last, because they leave many keys in etcd.
-    let rolling = match options.surfaces_only {
-        true => Vec::new(),
-        false => rolling::measure(&endpoint).await?,
-    };
-    let scalings = match options.surfaces_only || options.rolling_only {
-        true => Vec::new(),
-        false => scaling::measure(&server, &ours, time).await?,
-    };
+    let mut report = Report::new(etcd.to_string(), time);
+    if options.measures(Part::Core) {
+        report.rows = measure_core(&ours, &other, &plain, time).await?;
+    }
+    if options.measures(Part::Surfaces) {
+        report.surfaces = surfaces::measure(&endpoint, &ours, &plain, options).await?;
+    }
+    // These come last, because they leave many keys in etcd.
+    if options.measures(Part::Sizes) {
+        report.sizes = sizes::measure(&endpoint, &ours, options.library.as_deref(), time).await?;
+    }
+    if options.measures(Part::Rolling) {
+        report.rolling = rolling::measure(&endpoint).await?;
+    }
+    if options.measures(Part::Core) {
+        report.scalings = scaling::measure(&server, &ours, time).await?;
+    }
     for client in [&ours, &other] {
         client.close().await?;
     }
-    Ok(Report { etcd: etcd.to_string(), time, rows, scalings, rolling, surfaces })
+    Ok(report)
 }
 
 /// The measurements in Rust, compared with the plain client. `other` holds the lock for the contended `try_lock`.

@@ -6,12 +6,13 @@ use anyhow::{Result, bail};
 
 use super::rows::{CPP_ROWS, ROWS};
 
-const SPEED_OPTIONS: [&str; 10] = [
+const SPEED_OPTIONS: [&str; 11] = [
     "seconds",
     "json",
     "core_only",
     "surfaces_only",
     "rolling_only",
+    "sizes_only",
     "tables",
     "library",
     "go",
@@ -38,6 +39,9 @@ pub(crate) struct Options {
     /// Run only the rolling deployment: a burst of changes in a large service
     #[arg(long = "rolling", conflicts_with_all = ["seconds", "core_only", "surfaces_only", "go"])]
     pub(crate) rolling_only: bool,
+    /// Run only the measurements of large settings and services, in Python and C++
+    #[arg(long = "sizes", conflicts_with_all = ["core_only", "surfaces_only", "rolling_only", "go", "cpp_peer"])]
+    pub(crate) sizes_only: bool,
     /// With --surfaces: only these tables
     #[arg(long, value_delimiter = ',', requires = "surfaces_only", value_parser = ["get", "gets", "lock", "pick", "event", "snapshot"])]
     pub(crate) tables: Vec<String>,
@@ -59,6 +63,27 @@ pub(crate) struct Options {
     /// Run as the process that uses this library in the comparison with the Go package
     #[arg(long, hide = true, num_args = 2, value_names = ["PREFIX", "ENDPOINTS"])]
     pub(crate) worker: Vec<String>,
+}
+
+/// A part of a run without `--go`, `--cpp-peer` and `--failures`.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Part {
+    Core,
+    Surfaces,
+    Sizes,
+    Rolling,
+}
+
+impl Options {
+    pub(crate) fn measures(&self, part: Part) -> bool {
+        let selections: [(bool, &[Part]); 4] = [
+            (self.core_only, &[Part::Core, Part::Rolling]),
+            (self.surfaces_only, &[Part::Surfaces]),
+            (self.sizes_only, &[Part::Sizes]),
+            (self.rolling_only, &[Part::Rolling]),
+        ];
+        selections.iter().all(|(is_given, parts)| !is_given || parts.contains(&part))
+    }
 }
 
 #[derive(clap::Args)]

@@ -29,11 +29,19 @@ pub(crate) fn cpu_time(id: u32) -> Result<Duration> {
 
 /// The resident memory of a process, in bytes.
 pub(crate) fn memory(id: u32) -> Result<u64> {
+    bytes_in_status(id, "VmRSS:")
+}
+
+/// The most resident memory that a process has had, in bytes.
+pub(crate) fn peak_memory(id: u32) -> Result<u64> {
+    bytes_in_status(id, "VmHWM:")
+}
+
+fn bytes_in_status(id: u32, label: &str) -> Result<u64> {
     let path = format!("/proc/{id}/status");
     let status = fs::read_to_string(&path).with_context(|| path.to_string())?;
-    let kilobytes =
-        status.lines().find_map(|line| line.strip_prefix("VmRSS:")?.trim().strip_suffix(" kB")?.parse().ok());
-    kilobytes.map(|kilobytes: u64| kilobytes * 1024).with_context(|| format!("{path}: no VmRSS"))
+    let kilobytes = status.lines().find_map(|line| line.strip_prefix(label)?.trim().strip_suffix(" kB")?.parse().ok());
+    kilobytes.map(|kilobytes: u64| kilobytes * 1024).with_context(|| format!("{path}: no {label}"))
 }
 
 /// The number of sockets that a process has open.

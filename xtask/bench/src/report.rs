@@ -8,6 +8,7 @@ use serde_json::{Value, json};
 use super::Samples;
 use super::rolling::RollingDeployment;
 use super::scaling::Scaling;
+use super::sizes::SizeCost;
 use super::surfaces::Table;
 
 /// How long a put took when the Go package go-core/etcd was measured. Its times are scaled by the duration of our put.
@@ -94,19 +95,25 @@ impl Row {
 }
 
 /// The results of a run.
+#[derive(Default)]
 pub(crate) struct Report {
-    pub(crate) etcd: String,
+    etcd: String,
     /// How long each row was measured.
-    pub(crate) time: Duration,
+    time: Duration,
     pub(crate) rows: Vec<Row>,
     /// Operations that were measured at two sizes of data.
     pub(crate) scalings: Vec<Scaling>,
+    pub(crate) sizes: Vec<SizeCost>,
     pub(crate) rolling: Vec<RollingDeployment>,
     /// The same operations through each of our languages and through other Python packages.
     pub(crate) surfaces: Vec<Table>,
 }
 
 impl Report {
+    pub(crate) fn new(etcd: String, time: Duration) -> Report {
+        Report { etcd, time, ..Report::default() }
+    }
+
     pub(crate) fn json(&self) -> Value {
         json!({
             "etcd": self.etcd,
@@ -114,6 +121,7 @@ impl Report {
             "seconds_per_row": self.time.as_secs(),
             "rows": self.rows.iter().map(Row::json).collect::<Vec<_>>(),
             "scalings": self.scalings.iter().map(Scaling::json).collect::<Vec<_>>(),
+            "sizes": self.sizes.iter().map(SizeCost::json).collect::<Vec<_>>(),
             "rolling_deployments": self.rolling.iter().map(RollingDeployment::json).collect::<Vec<_>>(),
             "surfaces": self.surfaces.iter().map(Table::json).collect::<Vec<_>>(),
         })
@@ -161,6 +169,7 @@ impl fmt::Display for Report {
             self.write_rows(f)?;
         }
         self.scalings.iter().try_for_each(|row| write!(f, "{row}"))?;
+        self.sizes.iter().try_for_each(|row| write!(f, "{row}"))?;
         self.rolling.iter().try_for_each(|row| write!(f, "{row}"))?;
         self.surfaces.iter().try_for_each(|table| write!(f, "{table}"))
     }

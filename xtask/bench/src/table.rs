@@ -162,7 +162,7 @@ fn text_line(name: &str, cells: [&str; 6], targets: &str) -> String {
 
 impl Unit {
     /// Formats a value with its unit and, from 1 to 999, three significant digits.
-    fn text(self, value: f64) -> String {
+    pub(crate) fn text(self, value: f64) -> String {
         let (value, unit) = match self {
             _ if value.is_infinite() => return "not all".to_owned(),
             Unit::Count => return ((value * 10.0).round() / 10.0).to_string(),

@@ -157,19 +157,26 @@ pub(crate) async fn view(ours: &Client) -> Result<ServiceView> {
     view_of(ours, "bench", INSTANCES).await
 }
 
-/// A view (the local list of the instances) of a service, after its instances were written. `count` is a multiple of
-/// 100.
+/// A view (the local list of the instances) of a service, after its instances were written.
 pub(crate) async fn view_of(ours: &Client, name: &str, count: usize) -> Result<ServiceView> {
-    for first in (0..count).step_by(100) {
-        let instance = |n: usize| {
-            let value = format!(r#"{{"id":"{n}","name":"{name}","address":"10.0.0.5:{n}","metadata":{{"zone":"a"}}}}"#);
-            Op::put(ours.key(["services", name, &n.to_string()]), value)
-        };
-        ours.kv().commit((first..first + 100).map(instance).fold(Txn::new(), Txn::then)).await?;
-    }
+    write_instances(ours, name, count).await?;
     let view = ours.service_view(name)?;
     view.wait_synced(count).await?;
     Ok(view)
+}
+
+/// `count` is a multiple of 100.
+pub(crate) async fn write_instances(ours: &Client, name: &str, count: usize) -> Result<()> {
+    for first in (0..count).step_by(100) {
+        let puts = (first..first + 100).map(|n| put_instance(ours, name, n, n));
+        ours.kv().commit(puts.fold(Txn::new(), Txn::then)).await?;
+    }
+    Ok(())
+}
+
+pub(crate) fn put_instance(ours: &Client, name: &str, id: usize, port: usize) -> Op {
+    let value = format!(r#"{{"id":"{id}","name":"{name}","address":"10.0.0.5:{port}","metadata":{{"zone":"a"}}}}"#);
+    Op::put(ours.key(["services", name, &id.to_string()]), value)
 }
 
 pub(crate) fn pick(view: &ServiceView) -> impl Work {
