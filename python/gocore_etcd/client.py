@@ -37,7 +37,8 @@ class Client(
 ):
     """A client of an etcd cluster, for blocking calls from any number of threads.
 
-    It connects at once, and reads a key inside its own prefix to prove that the connection works.
+    It connects at once. To prove that the connection works, it logs in, or without a password reads a key inside its
+    own prefix.
 
     >>> with Client(endpoint) as client:
     ...     with client.lock("jobs/cleanup", ttl=10) as lock:

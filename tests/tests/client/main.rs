@@ -30,6 +30,7 @@ mod roles;
 mod rotation;
 mod runtime_end;
 mod slow_links;
+mod start;
 mod sync;
 mod tls;
 mod tls_cluster;

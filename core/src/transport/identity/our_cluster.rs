@@ -1,9 +1,9 @@
 //! The cluster that a client uses: admits connections that reach it, and follows it when it is replaced.
 //!
-//! A connection for unary requests carries nothing else until its cluster id is known. Streams change no key, so they
-//! do not wait for that: their first response is checked before it is delivered. Each unary response is checked too,
-//! because an HTTP/2 proxy may pass the requests of one connection to different members. [`ClusterVote`] chooses the
-//! cluster from the ids that the addresses report; this file applies its decisions.
+//! Until its cluster id is known, a connection for unary requests carries only probes, which have no token. Streams
+//! change no key, so they do not wait for that: their first response is checked before it is delivered. Each unary
+//! response is checked too, because an HTTP/2 proxy may pass the requests of one connection to different members.
+//! [`ClusterVote`] chooses the cluster from the ids that the addresses report; this file applies its decisions.
 
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicU64, Ordering};

@@ -23,6 +23,7 @@ impl Transport {
 
     /// Queries one member's version, until it is known.
     pub(in crate::transport) async fn check_server_version(self, timeout: Duration) {
+        self.wait_for_first_answers(Deadline::NEVER).await;
         let mut backoff = Backoff::new(MIN_PAUSE, MAX_PAUSE);
         while self.0.server_features.get().is_none() {
             backoff.pause().await;
