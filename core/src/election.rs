@@ -81,7 +81,8 @@ impl Client {
 
     /// [`Client::campaign`] in two steps: the arguments are checked before it returns, and the future sends the
     /// requests.
-    pub(crate) fn prepare_campaign(
+    #[doc(hidden)]
+    pub fn prepare_campaign(
         &self,
         key: &str,
         identity: &str,

@@ -164,7 +164,8 @@ impl Client {
 
     /// [`Client::lock_with`] in two steps: the arguments are checked before it returns, and the future sends the
     /// requests.
-    pub(crate) fn prepare_lock(
+    #[doc(hidden)]
+    pub fn prepare_lock(
         &self,
         key: &str,
         ttl: Duration,

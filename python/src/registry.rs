@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use gocore_etcd_core::bridge::{Timeout, checked_register, start_set_paused};
+use gocore_etcd_core::bridge::Timeout;
 use gocore_etcd_core::{DescriptorUpdate, RegisterOptions, Registration as CoreRegistration, RegistrationState};
 use pyo3::IntoPyObjectExt;
 use pyo3::prelude::*;
@@ -23,7 +23,7 @@ use crate::shared::operation::Operation;
 
 /// Defines the methods that registrations and publications share. `$op` is the prefix of the names of their operations.
 macro_rules! registration_and_publication_methods {
-    ($class:ident, $op:literal, $start_pause:ident, $release:ident, { $($class_methods:tt)* }) => {
+    ($class:ident, $op:literal, $release:ident, { $($class_methods:tt)* }) => {
         #[pymethods]
         impl $class {
             #[getter]
@@ -53,7 +53,7 @@ macro_rules! registration_and_publication_methods {
             /// Starts pausing or resuming; the result is None.
             fn pause(&self, py: Python<'_>, timeout_ns: Option<i64>, is_paused: bool) -> PyResult<Operation> {
                 let call = Call::write(if is_paused { concat!($op, ".pause") } else { concat!($op, ".resume") }, timeout_ns);
-                catch_errors(py, call.op, || self.0.start_operation(call, |held| $start_pause(&held, is_paused), |py, ()| Ok(py.None())))
+                catch_errors(py, call.op, || self.0.start_operation(call, |held| held.set_paused(is_paused), |py, ()| Ok(py.None())))
             }
 
             /// Starts removing the key; the result is None.
@@ -80,7 +80,7 @@ impl Registration {
     }
 }
 
-registration_and_publication_methods! { Registration, "registration", start_set_paused, deregister, {
+registration_and_publication_methods! { Registration, "registration", deregister, {
     #[getter]
     fn key(&self) -> &str {
         self.0.key()
@@ -114,7 +114,7 @@ pub(crate) fn registry_register(
         // The core crate applies the timeout itself. If it expires, the error reports what prevented the registration.
         let options = RegisterOptions { exclusive, timeout: timeout_from_ns(timeout_ns).for_request() };
         let (ttl, check) = (Duration::from_nanos(ttl), check.and_then(HealthCheck::take));
-        let work = checked_register(&connection.client, info.into(), ttl, options, background, check)?;
+        let work = connection.client.prepare_register(info.into(), ttl, options, background, check)?;
         let call = Call { op, key: b"", writes: true, timeout: Timeout::Never };
         client.prepare(call, |_| work, |py, registration| Registration::new(connection, registration).into_py_any(py))
     })

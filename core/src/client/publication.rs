@@ -79,7 +79,8 @@ impl Publication {
 
     /// [`Publication::update`] in two steps: the desired state changes before it returns; the future waits until etcd
     /// has it.
-    pub(crate) fn start_update(&self, value: Vec<u8>) -> Result<WriteFuture> {
+    #[doc(hidden)]
+    pub fn start_update(&self, value: Vec<u8>) -> Result<WriteFuture> {
         const OP: &str = "publication.update";
         self.publisher.update(OP, |_| checked_value(OP, value))
     }
@@ -108,7 +109,8 @@ impl Publication {
     }
 
     /// [`Publication::pause`] or [`Publication::resume`] in two steps, as [`Publication::start_update`].
-    pub(crate) fn set_paused(&self, is_paused: bool) -> WriteFuture {
+    #[doc(hidden)]
+    pub fn set_paused(&self, is_paused: bool) -> WriteFuture {
         self.publisher.pause(is_paused)
     }
 

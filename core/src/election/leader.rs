@@ -56,9 +56,20 @@ impl Client {
     /// # }
     /// ```
     pub async fn leader(&self, key: &str) -> Result<Option<Leader>> {
+        self.prepare_leader(key)?.await
+    }
+
+    /// [`Client::leader`] in two steps: the key is checked before it returns, and the future sends the requests.
+    #[doc(hidden)]
+    pub fn prepare_leader(
+        &self,
+        key: &str,
+    ) -> Result<impl Future<Output = Result<Option<Leader>>> + Send + 'static + use<>> {
         let op = "election.leader";
         let election = self.checked_election_key(op, key)?;
-        self.leader_of(op, &election).await
+        let client = self.clone();
+        // Boxed because the future is large, and callers move it.
+        Ok(Box::pin(async move { client.leader_of(op, &election).await }))
     }
 
     /// [`Client::leader`] for the full key of an election.

@@ -95,7 +95,8 @@ impl Kv {
 
     /// [`Kv::publish_with`] in two steps: the arguments are checked before it returns, and the future sends the
     /// requests.
-    pub(crate) fn prepare_publish(
+    #[doc(hidden)]
+    pub fn prepare_publish(
         &self,
         key: Vec<u8>,
         value: Vec<u8>,

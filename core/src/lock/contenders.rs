@@ -29,6 +29,22 @@ impl Client {
     /// # }
     /// ```
     pub async fn contenders(&self, name: &str) -> Result<Vec<Contender>> {
+        self.prepare_contenders(name)?.await
+    }
+
+    /// [`Client::contenders`] in two steps: the name is checked before it returns, and the future sends the requests.
+    #[doc(hidden)]
+    pub fn prepare_contenders(
+        &self,
+        name: &str,
+    ) -> Result<impl Future<Output = Result<Vec<Contender>>> + Send + 'static + use<>> {
+        let name = keyspace::check_name(OP, "name", name)?.to_owned();
+        self.check_open(OP)?;
+        let client = self.clone();
+        Ok(async move { client.contenders_of_both_kinds(&name).await })
+    }
+
+    async fn contenders_of_both_kinds(&self, name: &str) -> Result<Vec<Contender>> {
         let list_kind = |kind| Box::pin(self.contenders_of(kind, Some(name)));
         match tokio::join!(list_kind(ContenderKind::Lock), list_kind(ContenderKind::Election)) {
             (Ok(locks), Ok(elections)) => Ok([locks, elections].concat()),

@@ -6,7 +6,7 @@ use std::ffi::c_void;
 use std::ptr;
 use std::sync::Arc;
 
-use gocore_etcd_core::bridge::{ForkGuarded, checked_publication_update, start_publication_pause};
+use gocore_etcd_core::bridge::ForkGuarded;
 use gocore_etcd_core::{Publication, Result};
 
 use crate::common::args::{Handle, bytes, handle, parse_timeout, read_handle_or, read_with_signals_blocked_or};
@@ -52,15 +52,15 @@ impl<F: FnOnce(&'static str, &Arc<Publication>) -> Result<Request<()>>> Change f
 
 fn start_update(value: *const c_void, len: usize) -> impl Change {
     move |op, held: &Arc<Publication>| -> Result<Request<()>> {
-        let (updated, kept_alive) =
-            (checked_publication_update(held, bytes(op, "value", value, len)?.to_vec())?, held.clone());
+        let updated = held.start_update(bytes(op, "value", value, len)?.to_vec())?;
+        let kept_alive = held.clone();
         // If the handle is freed meanwhile, the key is removed only after the change.
         Ok(Box::pin(async move { updated.await.inspect(|()| drop(kept_alive)) }))
     }
 }
 
 fn start_pause(is_paused: bool) -> impl Change {
-    move |_, held: &Arc<Publication>| -> Result<Request<()>> { Ok(Box::pin(start_publication_pause(held, is_paused))) }
+    move |_, held: &Arc<Publication>| -> Result<Request<()>> { Ok(held.set_paused(is_paused)) }
 }
 
 fn start_unpublish(_: &'static str, held: &Arc<Publication>) -> Result<Request<()>> {

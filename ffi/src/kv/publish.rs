@@ -8,7 +8,7 @@
 use std::ffi::c_void;
 use std::time::Duration;
 
-use gocore_etcd_core::bridge::{CancelToken, Timeout, checked_publish};
+use gocore_etcd_core::bridge::{CancelToken, Timeout};
 use gocore_etcd_core::{Publication, PublishOptions, Result};
 
 use crate::client::gocore_etcd_client;
@@ -60,7 +60,8 @@ fn publish(
         how = how.exclusive(flag(op, "options.exclusive", given.exclusive)?);
         how = how.background(flag(op, "options.background", given.background)?);
     }
-    Ok(Box::pin(checked_publish(&kv_with_timeout(client, parse_timeout(op, timeout_ms)?), key, value, ttl, how)?))
+    let kv = kv_with_timeout(client, parse_timeout(op, timeout_ms)?);
+    Ok(Box::pin(kv.prepare_publish(key, value, ttl, how)?))
 }
 
 /// Writes a key and keeps it in etcd until gocore_etcd_publication_unpublish. `*publication` is the publication, or

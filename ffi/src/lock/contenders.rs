@@ -7,7 +7,7 @@ use std::ffi::{c_char, c_void};
 use std::mem::take;
 use std::ptr;
 
-use gocore_etcd_core::bridge::{CancelToken, checked_contenders, unix_millis};
+use gocore_etcd_core::bridge::{CancelToken, unix_millis};
 use gocore_etcd_core::{Contender, ContenderKind};
 
 use crate::client::gocore_etcd_client;
@@ -65,7 +65,7 @@ pub extern "C" fn gocore_etcd_contenders_list(
         let out = Out::new(op, "listing", listing)?;
         let client = handle(op, "client", client)?;
         let (name, timeout) = (string(op, "name", name)?, parse_timeout(op, timeout_ms)?);
-        out.give(client.wait(op, timeout, checked_contenders(&client.client, name)?)?.into());
+        out.give(client.wait(op, timeout, client.client.prepare_contenders(name)?)?.into());
         Ok(OK)
     })
 }
@@ -96,7 +96,7 @@ pub extern "C" fn gocore_etcd_contenders_list_async(
         let client = handle(op, "client", client)?;
         let name = string(op, "name", name)?;
         let timeout_and_cancel = (parse_timeout(op, timeout_ms)?, CancelToken::new());
-        let work = checked_contenders(&client.client, name)?;
+        let work = client.client.prepare_contenders(name)?;
         let convert = |contenders, _| gocore_etcd_contender_listing::from(contenders);
         Ok(AsyncCall { owner: client, timeout_and_cancel, key: name.to_owned(), writes: false, work, convert })
     })

@@ -15,7 +15,7 @@ use std::sync::Arc;
 use std::time::{Duration, SystemTime};
 
 use gocore_etcd_core::bridge::{
-    CancelToken, ForkGuarded, MAX_DUE_MS, Timeout, checked_once, end_run, invalid, lock_of_run, unix_millis,
+    CancelToken, ForkGuarded, MAX_DUE_MS, Timeout, end_run, invalid, lock_of_run, unix_millis,
 };
 use gocore_etcd_core::{ErrorKind, OnceOptions, Result, Run};
 
@@ -121,7 +121,7 @@ pub extern "C" fn gocore_etcd_job_once(
         let client = handle(op, "client", client)?;
         let (name, timeout) = (string(op, "name", name)?, parse_timeout(op, timeout_ms)?);
         // Checks the arguments now, and returns the future that starts the job.
-        let starting = checked_once(&client.client, name, read_options(op, options)?)?;
+        let starting = client.client.prepare_once(name, read_options(op, options)?)?;
         match client.wait(op, timeout, starting).map_err(|error| mark_timed_out_write(error, timeout, name))? {
             Some(run) => out.give(gocore_etcd_run::new(run, client)),
             None => return Ok(ErrorKind::NotAcquired.into()),
@@ -174,7 +174,7 @@ pub extern "C" fn gocore_etcd_job_once_async(
         let client = handle(op, "client", client)?;
         let name = string(op, "name", name)?;
         let timeout_and_cancel = (parse_timeout(op, timeout_ms)?, CancelToken::new());
-        let work = checked_once(&client.client, name, read_options(op, options)?)?;
+        let work = client.client.prepare_once(name, read_options(op, options)?)?;
         let convert = |run: Option<Run>, client| run.map(|run| gocore_etcd_run::new(run, client));
         Ok(AsyncCall { owner: client, timeout_and_cancel, key: name.to_owned(), writes: true, work, convert })
     })

@@ -8,7 +8,7 @@ use std::ffi::{CString, c_char};
 use std::ptr;
 use std::sync::Arc;
 
-use gocore_etcd_core::bridge::{ForkGuarded, invalid, start_set_paused};
+use gocore_etcd_core::bridge::{ForkGuarded, invalid};
 use gocore_etcd_core::{DescriptorUpdate, Registration, Result};
 
 use crate::common::args::{
@@ -219,7 +219,7 @@ fn set_paused(
         let registration = handle(op, "registration", registration)?;
         // Check the timeout first, so that an invalid one changes nothing.
         parse_timeout(op, timeout_ms)?;
-        let write = start_set_paused(&registration.held, is_paused);
+        let write = registration.held.set_paused(is_paused);
         releasable::blocking_write(op, &registration.client, registration.held.key(), timeout_ms, write)
     })
 }

@@ -3,7 +3,6 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use gocore_etcd_core::bridge::start_publication_pause;
 use gocore_etcd_core::{Kv, Publication as CorePublication, PublishOptions};
 use pyo3::IntoPyObjectExt;
 use pyo3::prelude::*;
@@ -20,7 +19,7 @@ use crate::shared::operation::Operation;
 #[pyclass(frozen, module = "gocore_etcd._native")]
 pub(crate) struct Publication(Releasable<CorePublication>);
 
-registration_and_publication_methods! { Publication, "publication", start_publication_pause, unpublish, {
+registration_and_publication_methods! { Publication, "publication", unpublish, {
     #[getter]
     fn key(&self) -> &[u8] {
         self.0.get_ignoring_fork().key()

@@ -75,7 +75,19 @@ impl Client {
     /// # Cancel safety
     /// Safe.
     pub async fn jobs(&self) -> Result<Vec<Job>> {
+        self.prepare_jobs()?.await
+    }
+
+    /// [`Client::jobs`] in two steps: a closed client is refused before it returns, and the future sends the requests.
+    #[doc(hidden)]
+    pub fn prepare_jobs(&self) -> Result<impl Future<Output = Result<Vec<Job>>> + Send + 'static + use<>> {
         self.check_open(OP)?;
+        let client = self.clone();
+        // Boxed because the future is large, and callers move it.
+        Ok(Box::pin(async move { client.read_jobs().await }))
+    }
+
+    async fn read_jobs(&self) -> Result<Vec<Job>> {
         let kv_client = self.kv_client().clone().with_op(OP);
         let root = self.keyspace().job_key("") + "/";
         let records = kv_client.list_all(Range::prefix(root.as_str())).await?;

@@ -6,7 +6,7 @@ use std::ffi::{c_char, c_void};
 use std::mem::take;
 use std::ptr;
 
-use gocore_etcd_core::bridge::{CancelToken, checked_jobs, unix_millis};
+use gocore_etcd_core::bridge::{CancelToken, unix_millis};
 use gocore_etcd_core::{Job, JobState};
 
 use crate::client::gocore_etcd_client;
@@ -80,7 +80,7 @@ pub extern "C" fn gocore_etcd_jobs_list(
     ffi_call(op, err, || {
         let out = Out::new(op, "listing", listing)?;
         let client = handle(op, "client", client)?;
-        out.give(client.wait(op, parse_timeout(op, timeout_ms)?, checked_jobs(&client.client)?)?.into());
+        out.give(client.wait(op, parse_timeout(op, timeout_ms)?, client.client.prepare_jobs()?)?.into());
         Ok(OK)
     })
 }
@@ -109,7 +109,7 @@ pub extern "C" fn gocore_etcd_jobs_list_async(
     ffi_call_async("job.list_async", callback, (user_data, user_free), err, |op| {
         let client = handle(op, "client", client)?;
         let wait = (parse_timeout(op, timeout_ms)?, CancelToken::new());
-        let (work, key) = (checked_jobs(&client.client)?, client.client.prefix().to_owned());
+        let (work, key) = (client.client.prepare_jobs()?, client.client.prefix().to_owned());
         Ok(AsyncCall {
             owner: client,
             timeout_and_cancel: wait,

@@ -4,8 +4,6 @@
 
 use std::ffi::c_void;
 
-use gocore_etcd_core::bridge::{checked_update, start_set_paused};
-
 use crate::common::args::{handle, parse_timeout};
 use crate::common::callback::completion::ffi_call_async;
 use crate::common::callback::stream::ffi_subscribe;
@@ -64,7 +62,7 @@ pub extern "C" fn gocore_etcd_registration_update_async(
     ffi_call_async("registration.update_async", callback, (user_data, user_free), err, |op| {
         let registration = handle(op, "registration", registration)?;
         let (update, timeout) = (read_update(op, update)?, parse_timeout(op, timeout_ms)?);
-        let updated = checked_update(&registration.held, update)?;
+        let updated = registration.held.start_update(update)?;
         // If the handle is freed meanwhile, the instance is deregistered only after the change.
         let keep_registered = registration.clone();
         let work = async move {
@@ -91,7 +89,7 @@ pub extern "C" fn gocore_etcd_registration_pause_async(
 ) -> gocore_etcd_status {
     ffi_call_async("registration.pause_async", callback, (user_data, user_free), err, |op| {
         let (registration, timeout) = (handle(op, "registration", registration)?, parse_timeout(op, timeout_ms)?);
-        let work = start_set_paused(&registration.held, true);
+        let work = registration.held.set_paused(true);
         Ok(releasable::async_write(op, &registration.client, registration.held.key(), timeout, work))
     })
 }
@@ -111,7 +109,7 @@ pub extern "C" fn gocore_etcd_registration_resume_async(
 ) -> gocore_etcd_status {
     ffi_call_async("registration.resume_async", callback, (user_data, user_free), err, |op| {
         let (registration, timeout) = (handle(op, "registration", registration)?, parse_timeout(op, timeout_ms)?);
-        let work = start_set_paused(&registration.held, false);
+        let work = registration.held.set_paused(false);
         Ok(releasable::async_write(op, &registration.client, registration.held.key(), timeout, work))
     })
 }

@@ -19,7 +19,8 @@ pub(crate) fn functions() -> BTreeSet<String> {
     let sources = files(&workspace_path("core/src"), "rs").into_iter().filter(|path| !path.components().any(is_bridge));
     for file in sources {
         let mut impl_type = None;
-        for line in read(&file).lines() {
+        // The same holds for hidden functions.
+        for line in read(&file).replace("#[doc(hidden)]\n    pub ", "").lines() {
             if let Some(rest) = line.strip_prefix("impl") {
                 let after_params = rest.starts_with('<').then(|| rest.split_once("> ").map_or("", |(_, rest)| rest));
                 let name = after_params.unwrap_or(rest.trim_start()).split([' ', '{', '<']).next().unwrap_or_default();
