@@ -8,9 +8,9 @@ leave a value out, build the object again, and compare** (``derived.py``). If ``
 stored ``url`` would stay as it is when somebody changes ``port``.
 
 - Running the manager: ``manager.py`` creates it, and ``calls.py`` reads and writes. Start with ``calls.py``.
-- Inspecting the class, once: ``defaults.py``, ``lowest_layer.py``, ``declared.py``.
+- Inspecting the class, once: ``defaults.py``, ``lowest_layer.py``, ``declared.py``, ``independence.py``.
 - From a document to settings: ``loader.py``, with ``typed.py`` and ``pydantic_model.py``.
-- From settings to a document: ``serialize.py``. ``write.py`` decides which values are stored.
+- From settings to a document: ``serialize.py``, with ``contents.py``. ``write.py`` decides which values are stored.
 - If a value would be lost: ``defaults_checks.py`` and ``checks.py`` refuse, and ``warner.py`` warns.
 
 The terms:
@@ -20,6 +20,6 @@ The terms:
 - *Env values* are what a class of pydantic-settings reads from its *own sources*, such as the environment or ``.env``.
   They are never stored.
 - An *unwritten* or *excluded* field is in no document. It has ``exclude=True`` (``Field.is_excluded``), or it holds an
-  *object* that no document can hold, such as a connection. ``excluded_values`` yields both kinds, so
+  *object* that no document can hold, such as a connection. ``excluded_values`` returns both kinds, so
   ``not field.is_excluded`` selects the objects.
 """

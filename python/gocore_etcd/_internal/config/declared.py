@@ -10,12 +10,19 @@ import types
 import typing
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from contextlib import suppress
-from typing import Annotated, Any, Final, TypeAlias, Union
+from typing import Annotated, Any, Final, TypeAlias, TypeVar, Union
 
 from gocore_etcd._internal.config.raw_value import MISSING
 
+R = TypeVar("R")
+
 Kinds: TypeAlias = list[Any]
 """The types that a value may have: the members of a union, or one type."""
+
+
+def once_per_class(inspect: Callable[[Any], R]) -> Callable[[Any], R]:
+    """Remember what a function returns for each class."""
+    return functools.lru_cache(maxsize=1024)(inspect)
 
 
 @dataclasses.dataclass(frozen=True, slots=True, eq=False)
@@ -49,6 +56,8 @@ class Field:
     @property
     def names(self) -> list[str]:
         """The names under which it is read, the preferred one first."""
+        if not self.alias_paths:
+            return [self.name]
         return list(dict.fromkeys([*(path[0] for path in self.alias_paths if len(path) == 1), self.name]))
 
     @property
@@ -72,7 +81,7 @@ class Field:
 
 def has_fields(cls: Any) -> bool:
     """Return whether this is the class of a dataclass or of a pydantic model."""
-    return isinstance(cls, type) and (dataclasses.is_dataclass(cls) or hasattr(cls, "model_fields"))
+    return isinstance(cls, type) and _has_fields(cls)
 
 
 def is_section(cls: Any) -> bool:
@@ -80,13 +89,18 @@ def is_section(cls: Any) -> bool:
     return has_fields(cls) and not getattr(cls, "__pydantic_root_model__", False)
 
 
+@once_per_class
+def _has_fields(cls: type) -> bool:
+    return dataclasses.is_dataclass(cls) or hasattr(cls, "model_fields")
+
+
 def fields(kind: Any) -> tuple[Field, ...]:
     """Return the fields of a class, also of a TypedDict or a NamedTuple. Other types have none."""
-    cls = typing.get_origin(kind) or kind
+    cls = kind if isinstance(kind, type) else typing.get_origin(kind)
     return _fields(cls) if isinstance(cls, type) else ()
 
 
-@functools.lru_cache(maxsize=1024)
+@once_per_class
 def _fields(cls: Any) -> tuple[Field, ...]:
     if hasattr(cls, "model_fields"):
         if not cls.__pydantic_complete__:
@@ -103,13 +117,7 @@ def _fields(cls: Any) -> tuple[Field, ...]:
 
 
 def _dataclass_field(cls: Any, field: dataclasses.Field[Any]) -> Field:
-    owner = next(base for base in reversed(cls.__mro__) if field in getattr(base, "__dataclass_fields__", {}).values())
-    alone = type("Alone", (), {"__annotations__": {field.name: field.type}})
-    module = getattr(sys.modules.get(owner.__module__), "__dict__", {})
-    try:
-        annotation, is_resolved = typing.get_type_hints(alone, dict(vars(owner)), module)[field.name], True
-    except (NameError, AttributeError):
-        annotation, is_resolved = Any, False
+    annotation, is_resolved = (field.type, True) if isinstance(field.type, type) else _resolved_annotation(cls, field)
     if info := getattr(cls, "__pydantic_fields__", {}).get(field.name):
         described = _pydantic_field(cls, field.name, info)
         return dataclasses.replace(
@@ -125,6 +133,18 @@ def _dataclass_field(cls: Any, field: dataclasses.Field[Any]) -> Field:
         is_secret=bool(field.metadata.get("secret", not field.repr)),
         is_resolved=is_resolved,
     )
+
+
+def _resolved_annotation(cls: Any, field: dataclasses.Field[Any]) -> tuple[Any, bool]:
+    """Return the type of a field and True; Any and False if it names something that is not imported."""
+    bases = reversed(cls.__mro__)
+    owner = next(base for base in bases if getattr(base, "__dataclass_fields__", {}).get(field.name) is field)
+    alone = type("Alone", (), {"__annotations__": {field.name: field.type}})
+    module = getattr(sys.modules.get(owner.__module__), "__dict__", {})
+    try:
+        return typing.get_type_hints(alone, dict(vars(owner)), module)[field.name], True
+    except (NameError, AttributeError):
+        return Any, False
 
 
 def _pydantic_field(cls: Any, name: str, info: Any) -> Field:
@@ -154,6 +174,8 @@ def _pydantic_field(cls: Any, name: str, info: Any) -> Field:
 
 def wrapped_type(kind: Any) -> Any:
     """Return the type for which ``Annotated``, ``Final``, an alias or a ``NewType`` stands; None for other types."""
+    if isinstance(kind, type):
+        return None
     origin, args = typing.get_origin(kind) or kind, typing.get_args(kind)
     if (
         origin is Annotated
@@ -173,7 +195,7 @@ def unwrap_types(kinds: Iterable[Any]) -> Iterator[Any]:
     for kind in kinds:
         if (inner := wrapped_type(kind)) is not None:
             yield from unwrap_types([inner])
-        elif typing.get_origin(kind) in {Union, types.UnionType}:
+        elif not isinstance(kind, type) and typing.get_origin(kind) in {Union, types.UnionType}:
             yield from unwrap_types(typing.get_args(kind))
         elif has_fields(kind) and not is_section(kind):
             yield from unwrap_types([fields(kind)[0].annotation])
@@ -200,7 +222,7 @@ def entry_kinds(kinds: Iterable[Any]) -> Kinds:
 def parts_of(annotation: Any) -> Iterator[Any]:
     """Yield a type and its arguments at any depth, also the metadata of ``Annotated``."""
     yield annotation
-    for argument in typing.get_args(annotation):
+    for argument in () if isinstance(annotation, type) else typing.get_args(annotation):
         yield from parts_of(argument)
 
 

@@ -5,10 +5,11 @@ from __future__ import annotations
 from contextlib import suppress
 from typing import TYPE_CHECKING, Any
 
+from gocore_etcd._internal.config.contents import entries_of
 from gocore_etcd._internal.config.declared import fields, is_section
 from gocore_etcd._internal.config.own_sources import from_own_sources
 from gocore_etcd._internal.config.raw_value import MISSING, as_raw
-from gocore_etcd._internal.config.serialize import entries_of, is_base_settings
+from gocore_etcd._internal.config.serialize import is_base_settings
 from gocore_etcd._internal.config.typed import reader_of
 
 if TYPE_CHECKING:

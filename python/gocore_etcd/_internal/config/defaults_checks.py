@@ -87,10 +87,10 @@ def _left_unset(settings: Any) -> set[str]:
     It does that in the fields of its class, and since 2.17 also in the sections that these hold.
     """
     values = document_of(settings).nested()
-    everywhere = list(bound_fields(settings, values))
+    everywhere = bound_fields(settings, values)
     with_sources = {bound.path for bound in everywhere if is_base_settings(type(bound.owner))}
     dropped = {}
-    for path, field, owner, _ in everywhere:
+    for path, field, owner, *_ in everywhere:
         is_from_sources = any(path[: depth + 1] in with_sources for depth in range(len(path)))
         is_unset = hasattr(owner, "model_fields_set") and field.name not in owner.model_fields_set
         if is_from_sources and is_unset and field.key in field.names:

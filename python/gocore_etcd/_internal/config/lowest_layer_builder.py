@@ -12,19 +12,17 @@ from collections.abc import Mapping
 from contextlib import suppress
 from typing import Any, Literal
 
+from gocore_etcd._internal.config.contents import holds_object, plain, walk_values
 from gocore_etcd._internal.config.declared import Field, entry_kinds, fields, has_secret_type, is_section, sections
 from gocore_etcd._internal.config.default_instance import default_instance, required_sections
 from gocore_etcd._internal.config.derived import Values, arguments_of, bound_fields, try_load_and_dump
 from gocore_etcd._internal.config.lowest_layer import LowestLayer, UnionVariant, merge_inputs
 from gocore_etcd._internal.config.native_field import NativeField, native_field, possible_fields
 from gocore_etcd._internal.config.own_sources import raw_env_values
-from gocore_etcd._internal.config.raw_value import MISSING, KeyPath, overlaid, replaced, value_at
+from gocore_etcd._internal.config.raw_value import MISSING, SCALARS, KeyPath, overlaid, replaced, value_at
 from gocore_etcd._internal.config.serialize import (
     document_of,
-    holds_object,
     is_base_settings,
-    plain,
-    walk_values,
     without_objects,
     without_secrets_and_env,
 )
@@ -92,7 +90,7 @@ class _Builder:
         """The fields that differ between two instances that the class makes of the same inputs."""
 
     def build(self, *, save_defaults: bool) -> LowestLayer:
-        values = self._add_section(self._settings, self._whole, _Position(), [])
+        values = self._add_section(self._settings, self._whole, _Position(is_constant=save_defaults), [])
         without_missing = dict.fromkeys(self._missing, MISSING)
         return LowestLayer(
             document=Document(values),
@@ -117,7 +115,7 @@ class _Builder:
         arguments = at.arguments
         if arguments is MISSING:
             arguments = {} if self._is_incomplete(section) else arguments_of(section)
-        if arguments:
+        if arguments and at.is_constant:
             # An argument may be the result of a factory, such as a random id. It must not be saved as a constant.
             self._random |= {(*at.path, key) for key in _random_keys(cls)}
         if is_base_settings(cls):
@@ -169,7 +167,11 @@ class _Builder:
                 value, written = default, declared
                 is_set = _must_be_set(field, default)
                 # A saved default must be read back as the same value.
-                if not isinstance(written, dict) and read_field(type(section), field, written) != default:
+                if (
+                    at.is_constant
+                    and not isinstance(written, dict)
+                    and read_field(type(section), field, written) != default
+                ):
                     at = dataclasses.replace(at, is_constant=False)
         elif not is_argument and has_env_value and is_section(type(value)):
             # The class makes this section of its env values, not of its default.
@@ -199,8 +201,9 @@ class _Builder:
                 self._constants[at.path] = written
                 if at.is_validated:
                     self._validated.append(at.path)
-        for each in possible_fields(field.annotation, at.path):
-            self._fields.setdefault(each.path, each)
+        for path, possible in possible_fields(field.annotation, at.path):
+            if path not in self._fields:
+                self._fields[path] = native_field(possible, path, MISSING)
         return layer
 
     def _add_entries(self, value: Any, written: Values, annotation: Any, at: _Position) -> Values:
@@ -242,6 +245,8 @@ def _random_keys(cls: Any) -> list[str]:
 
 def _must_be_set(field: Field, default: Any) -> bool:
     """Return whether the layer must set a default, instead of leaving it to the class."""
+    if field.factory is None and type(default) in SCALARS:
+        return False
     # A factory whose results differ, such as random ids, would change the settings at each load.
     if repr(_written(field.new_default())) != repr(_written(default)):
         return True

@@ -26,13 +26,19 @@ class Shape(NamedTuple):
 def shapes_of(cls: type) -> list[Shape]:
     """Describe a class, and then each type in it."""
     found: list[Kinds] = [[cls]]
+    indexes: dict[tuple[Any, ...], int] = {(cls,): 0}
 
     def index_of(annotations: Kinds) -> int:
         kinds = list(unwrap_types(annotations)) if len(found) < _MAX_SHAPES else [_UNKNOWN]
         kinds = [kind for at, kind in enumerate(kinds) if kind not in kinds[:at]]
-        if kinds not in found:
+        try:
+            index = indexes.setdefault(tuple(kinds), len(found))
+        except TypeError:
+            # The arguments of `Annotated` need not have a hash.
+            index = found.index(kinds) if kinds in found else len(found)
+        if index == len(found):
             found.append(kinds)
-        return found.index(kinds)
+        return index
 
     # The list grows while it is read.
     return [_shape(kinds, index_of) for kinds in found]
