@@ -139,6 +139,7 @@ COMMAND_ERROR = subprocess.CalledProcessError(3, ["ping", "-a", "s3cret"])
         (RuntimeError("Command ['ping', 's3cret'] returned non-zero exit status 3."), "Command '***' returned"),
         (RuntimeError("Command \"ping 's3cret'\" returned non-zero exit status 3."), "Command '***' returned"),
         (RuntimeError("Command ['ping', 's3cret'] died with <Signals.SIGKILL: 9>."), "Command '***' died with"),
+        (RuntimeError("a Command [1] died with 9, Command ['s3cret'] died with 15"), "a Command '***' died with 15"),
         (subprocess.CalledProcessError(-9, ["ping", "s3cret"]), "Command '***' died with"),
         (subprocess.CalledProcessError(-999, ["ping", "s3cret"]), "Command '***' died with"),
         (subprocess.TimeoutExpired(["ping", "s3cret"], 1), "Command '***' timed out"),
