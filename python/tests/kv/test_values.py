@@ -11,7 +11,7 @@ import sys
 import pytest
 
 import gocore_etcd
-from gocore_etcd import Changes, Connected, Delete, DeleteWithPrev, KeyValue, Put, PutWithPrev, Snapshot
+from gocore_etcd import Changes, Connected, Delete, DeleteWithPrev, KeyValue, Op, Put, PutWithPrev, Range, Snapshot
 
 KV = KeyValue(b"k", b"v", 1, 2, 3, 4)
 
@@ -189,3 +189,16 @@ def test_a_value_in_a_reference_cycle_is_collected():
         del held
     gc.collect()
     assert len(finalized) == 2
+
+
+def test_the_constructor_of_an_operation_sets_each_field():
+    fields = dataclasses.fields(Op)
+    given = {field.name: object() for field in fields}
+    operation = Op(*given.values())
+    assert {name: getattr(operation, name) for name in given} == given
+    assert Op(**given) == operation
+    assert [getattr(Op("txn"), field.name) for field in fields[1:]] == [field.default for field in fields[1:]]
+
+
+def test_an_operation_on_a_key_has_the_range_of_that_key():
+    assert Op.get("k").range == Range.key("k")
