@@ -38,6 +38,11 @@ pub trait Interceptor: Clone + Send + 'static {
 
     /// etcd has begun to answer this message.
     fn on_response(&self, _message: &Bytes) {}
+
+    /// Whether a part of a response to `method`, which has just arrived, is lost.
+    fn loses_response(&self, _method: &str) -> bool {
+        false
+    }
 }
 
 /// Starts a relay that runs until the test's runtime ends, and returns its address.
@@ -76,18 +81,18 @@ async fn forward(
 ) -> Result<()> {
     let (head, mut body) = request.into_parts();
     let message = read(&mut body).await?.unwrap_or_default();
-    let (message, failure) =
-        match interceptor.on_request(head.uri.path().rsplit('/').next().unwrap_or_default(), &message) {
-            Action::Forward => (message, None),
-            Action::Replace(other) => (other, None),
-            Action::FailAfterwards(status) => (message, Some(status)),
-            Action::Refuse(status) => return answer(respond, Bytes::new(), status),
-            Action::Respond(bytes) => return answer(respond, bytes, Status(0, "")),
-            Action::Ignore => return std::future::pending().await,
-        };
+    let method = head.uri.path().rsplit('/').next().unwrap_or_default().to_owned();
+    let (message, failure) = match interceptor.on_request(&method, &message) {
+        Action::Forward => (message, None),
+        Action::Replace(other) => (other, None),
+        Action::FailAfterwards(status) => (message, Some(status)),
+        Action::Refuse(status) => return answer(respond, Bytes::new(), status),
+        Action::Respond(bytes) => return answer(respond, bytes, Status(0, "")),
+        Action::Ignore => return std::future::pending().await,
+    };
     let (response, mut to_etcd) = etcd.ready().await?.send_request(Request::from_parts(head, ()), false)?;
     to_etcd.send_data(message.clone(), false)?;
-    tokio::spawn(copy(body, to_etcd));
+    tokio::spawn(copy(body, to_etcd, || false));
     let response = response.await;
     interceptor.on_response(&message);
     if let Some(status) = failure {
@@ -96,7 +101,7 @@ async fn forward(
     let (head, body) = response?.into_parts();
     let is_complete = head.headers.contains_key("grpc-status");
     let to_client = respond.send_response(Response::from_parts(head, ()), is_complete)?;
-    if is_complete { Ok(()) } else { copy(body, to_client).await }
+    if is_complete { Ok(()) } else { copy(body, to_client, move || interceptor.loses_response(&method)).await }
 }
 
 fn answer(mut respond: SendResponse<Bytes>, bytes: Bytes, Status(code, message): Status) -> Result<()> {
@@ -116,9 +121,11 @@ async fn read(from: &mut RecvStream) -> Result<Option<Bytes>> {
     Ok(data)
 }
 
-async fn copy(mut from: RecvStream, mut to: SendStream<Bytes>) -> Result<()> {
+async fn copy(mut from: RecvStream, mut to: SendStream<Bytes>, is_lost: impl Fn() -> bool) -> Result<()> {
     while let Some(data) = read(&mut from).await? {
-        to.send_data(data, false)?;
+        if !is_lost() {
+            to.send_data(data, false)?;
+        }
     }
     match from.trailers().await? {
         Some(trailers) => Ok(to.send_trailers(trailers)?),

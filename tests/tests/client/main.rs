@@ -29,6 +29,7 @@ mod readme;
 mod roles;
 mod rotation;
 mod runtime_end;
+mod shared_connection;
 mod slow_links;
 mod start;
 mod sync;

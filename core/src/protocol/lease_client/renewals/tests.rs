@@ -20,6 +20,18 @@ fn a_renewal_is_due_at_about_a_third_of_the_ttl() {
 }
 
 #[test]
+fn a_renewal_takes_along_those_that_are_due_within_an_eighth_of_their_ttl() {
+    let start = SuspendAwareInstant::now();
+    let mut renewals = Renewals::default();
+    for (id, granted_after) in [(1, 0), (2, 3), (3, 5)] {
+        renewals.add(lease(id, 30, start.plus(granted_after * SECOND)));
+    }
+    assert_eq!(renewals.next_to_send(start.plus(Duration::from_millis(9999))), None);
+    let latest = start.plus(Duration::from_millis(10_400));
+    assert_eq!([(); 3].map(|()| renewals.next_to_send(latest)), [Some(1), Some(2), None]);
+}
+
+#[test]
 fn where_responses_are_late_renewals_are_early_and_silence_is_noticed_later() {
     let start = SuspendAwareInstant::now();
     let mut renewals = Renewals::default();
