@@ -5,13 +5,11 @@
 //!   and `clients/worker.c` the one that uses the C library
 //! - [`fleet`]: what many programs cost etcd, when they are idle and when it restarts
 //! - [`pauses`]: the round trips of a program that calls etcd now and then
-//! - [`uptime`]: gives each program of a fleet the clock of another machine
 
 mod deployment;
 mod fleet;
 mod ours;
 mod pauses;
-mod uptime;
 
 use std::env;
 use std::path::{Path, PathBuf};

@@ -1,20 +1,23 @@
 //! What a fleet costs etcd. Each side gets a new server of one member without TLS. A program has a client, an instance,
 //! a lock and a watch.
 
+use std::hash::{BuildHasher, RandomState};
 use std::process::Command;
 use std::time::{Duration, Instant};
 
-use anyhow::{Context, Result};
+use anyhow::Result;
 use etcd_client::GetOptions;
 use gocore_etcd_tests::{Auth, Metrics, Server, ServerOptions};
 use tokio::time::sleep;
 
 use super::deployment::{TOKEN_TTL, add_user};
-use super::{Programs, RoundSamples, uptime};
+use super::{Programs, RoundSamples};
 use crate::process;
 use crate::worker::Worker;
 
 const PREFIX: &str = "/fleet";
+/// The pauses between the starts of idle programs add up to about this, which is the longest time between two renewals.
+const START_TIME: Duration = Duration::from_secs(10);
 /// After this time, the connections of the start have closed, and renewals and checks are spread.
 const SETTLE_TIME: Duration = Duration::from_secs(20);
 const MEASURE_TIME: Duration = Duration::from_secs(30);
@@ -37,16 +40,17 @@ fn worker_command(programs: &Programs, side: usize, server: &Server) -> (&'stati
 /// What idle programs add to an empty etcd: processor time in a second, and memory. Then, for each program, its
 /// connections, its messages in a minute, and the renewals among these.
 ///
-/// Each program is a process with its own uptime, as on a machine of its own.
+/// Each program is a process that starts at a random moment, as on a machine of its own.
 pub(super) async fn idle(programs: &Programs, side: usize, count: usize) -> Result<RoundSamples> {
     process::raise_descriptor_limit()?;
     let server = start_server(ServerOptions::new()).await;
     let empty_server = start_server(ServerOptions::new()).await;
     let mut workers = Vec::new();
     for n in 0..count {
-        let (name, mut command) = worker_command(programs, side, &server);
-        uptime::randomize(&mut command);
-        let mut worker = Worker::start(name, command).context("a process in a user namespace and a time namespace")?;
+        let fraction = RandomState::new().hash_one(n) as f64 / u64::MAX as f64;
+        sleep(START_TIME.mul_f64(2.0 * fraction / count as f64)).await;
+        let (name, command) = worker_command(programs, side, &server);
+        let mut worker = Worker::start(name, command)?;
         worker.request("join_fleet", n)?;
         workers.push(worker);
     }
