@@ -15,8 +15,8 @@ use crate::fixtures::{client, client_of};
 
 /// Many times as long as the pause between two renewals.
 const LONG_TIMEOUT: Duration = Duration::from_secs(60);
-/// After a longer stall, a renewal comes too late to replace a heartbeat.
-const MAX_STALL: Duration = Duration::from_millis(800);
+/// After a longer stall, the client may try a second connection.
+const MAX_STALL: Duration = Duration::from_millis(400);
 
 /// An instance with the default TTL, and a view of `/flags/` whose watch has delivered a change.
 async fn instance_and_view(client: &Client) -> (Registration, KvView) {
@@ -53,7 +53,7 @@ async fn until_renewals_replace_heartbeats(server: &Server) {
 async fn a_quiet_client_has_one_connection_and_a_busy_one_three() {
     repeat_if_stalled(async |stalls| {
         let server = Server::plain().await;
-        stalls.watch(&server);
+        stalls.watch_with_limit(&server, MAX_STALL);
         let link = Proxy::start(server.address());
         let client = client([link.endpoint()]).await;
         let _held = (instance_and_view(&client).await, client.lock("job", Duration::ZERO).await.expect("lock"));
@@ -68,17 +68,25 @@ async fn a_quiet_client_has_one_connection_and_a_busy_one_three() {
 
 #[tokio::test]
 async fn events_queue_only_little_before_renewals_until_these_get_a_connection_of_their_own() {
+    repeat_if_stalled(async |stalls| {
+        let server = Server::plain().await;
+        stalls.watch(&server);
+        assert_window_grows_after_renewals_have_left(&server).await;
+    })
+    .await;
+}
+
+async fn assert_window_grows_after_renewals_have_left(server: &Server) {
     const MAX_QUEUED: u64 = 100_000;
-    let server = Server::plain().await;
     let sent = Proxy::start(server.address());
     let slow = Proxy::start(sent.address());
     let received = Proxy::start(slow.address());
     let client = client([received.endpoint()]).await;
     let _held = instance_and_view(&client).await;
-    until_renewed(&server, 1).await;
+    until_renewed(server, 1).await;
     received.refuse();
     slow.throttle(100_000);
-    let writer = client_of(&server).await;
+    let writer = client_of(server).await;
     for _ in 0..5 {
         writer.kv().put("/flags/large", vec![0; 1_000_000]).await.expect("put");
     }
@@ -108,7 +116,7 @@ impl Interceptor for StallWatches {
 async fn renewals_replace_heartbeats_but_do_not_hide_a_stalled_watch_stream() {
     repeat_if_stalled(async |stalls| {
         let (server, stall) = (Server::plain().await, StallWatches::default());
-        stalls.watch_with_limit(&server, MAX_STALL);
+        stalls.watch(&server);
         let client = client([relay::start(server.address(), stall.clone()).await.to_string()]).await;
         let (_instance, view) = instance_and_view(&client).await;
         until_renewals_replace_heartbeats(&server).await;
