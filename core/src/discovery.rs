@@ -37,10 +37,13 @@ use crate::protocol::kv_client::{KeyValue, Range};
 
 mod cached_instances;
 mod candidates;
+mod group;
+pub(crate) mod instance_list;
 mod instance_tracker;
 mod last_instances;
-mod listed_instance;
+pub(crate) mod listed_instance;
 mod pick;
+mod rendezvous;
 mod round_robin;
 mod service_call;
 mod service_event;
@@ -143,7 +146,7 @@ impl Client {
         // Sorting is cheap: the entries were read in the order of their keys, so they are almost sorted by id.
         found.instances.sort_by(|a, b| a.id.cmp(&b.id));
         let listed = |instance: &Descriptor| Arc::new(ListedInstance::new(instance.clone()));
-        cache.persist(found.revision, requested_at, || found.instances.iter().map(listed).collect());
+        cache.persist(found.revision, requested_at, || Arc::new(found.instances.iter().map(listed).collect()));
         Ok(found)
     }
 

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use super::listed_instance::ListedInstance;
+use super::instance_list::InstanceList;
 use crate::base::descriptor::Descriptor;
 use crate::base::error::Error;
 use crate::base::keyspace::Keyspace;
@@ -31,7 +31,7 @@ impl CachedInstances {
         &self,
         revision: i64,
         requested_at: SuspendAwareInstant,
-        instances: impl FnOnce() -> Arc<[Arc<ListedInstance>]>,
+        instances: impl FnOnce() -> Arc<InstanceList>,
     ) {
         if !self.range.is_enabled() {
             return;

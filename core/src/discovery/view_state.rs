@@ -2,9 +2,9 @@
 
 use std::sync::Arc;
 
+use super::instance_list::{Differences, InstanceList};
 use super::instance_tracker::InstanceTracker;
 use super::last_instances::LastInstances;
-use super::listed_instance::ListedInstance;
 use crate::base::error::Result;
 use crate::base::time::SuspendAwareInstant;
 use crate::client::view::{Content, Progress};
@@ -13,8 +13,7 @@ use crate::protocol::watch::Update;
 /// The state that the readers of a view see. Cheap to clone.
 #[derive(Clone, Debug, Default)]
 pub(super) struct ViewState {
-    /// Sorted by id.
-    pub(super) instances: Arc<[Arc<ListedInstance>]>,
+    pub(super) instances: Arc<InstanceList>,
     /// While etcd has no instance, until when the last ones are shown; None if the list matches etcd.
     pub(super) kept_until: Option<SuspendAwareInstant>,
     pub(super) progress: Progress,
@@ -60,12 +59,11 @@ impl ViewUpdater {
 
     /// Copies the instances to the state. If there are none any more, the last ones may stay for a while.
     pub(super) fn refresh_instances(&mut self, now: SuspendAwareInstant) {
-        let shown = self.last.instances_to_show(&self.state.instances, self.tracker.instances(), now);
+        let shown = self.last.instances_to_show(&self.state.instances, Arc::new(self.tracker.instances()), now);
         self.state.kept_until = self.last.kept_until();
-        if self.state.progress.version == 0
-            || !shown.iter().map(Arc::as_ptr).eq(self.state.instances.iter().map(Arc::as_ptr))
-        {
-            self.state.instances = shown.into();
+        let Differences { removed, added } = self.state.instances.differences(&shown);
+        if self.state.progress.version == 0 || !removed.is_empty() || !added.is_empty() {
+            self.state.instances = shown;
             self.state.progress.version += 1;
         }
     }

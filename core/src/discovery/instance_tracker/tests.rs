@@ -48,6 +48,15 @@ fn an_instance_of_another_service_is_ignored_until_its_name_changes() {
 }
 
 #[test]
+fn an_instance_is_listed_once_if_its_id_changes_and_its_key_does_not() {
+    let mut tracker = tracker();
+    for id in ["1", "/1", "1/"] {
+        tracker.update(put("a/1", Descriptor::new("a", id, "h").to_value(), 5));
+        assert_eq!(tracker.instances().map(|instance| instance.id.clone()), [id]);
+    }
+}
+
+#[test]
 fn missed_changes_are_reported_in_revision_order_and_removals_last() {
     let mut tracker = tracker();
     let [one, two, moved, three] =
@@ -71,7 +80,7 @@ fn failed_calls_to_an_instance_are_remembered_until_its_address_or_lease_changes
         events(vec![Change::put(KeyValue { lease, ..kv("a/1", instance.to_value(), 5) })])
     };
     let now = || SuspendAwareInstant::ZERO;
-    let is_usable = |tracker: &InstanceTracker| tracker.instances()[0].health().is_usable(now);
+    let is_usable = |tracker: &InstanceTracker| tracker.instances().get(0).expect("one").health().is_usable(now);
     tracker.update(write("h:1", "1", 7));
     for (next, is_forgotten, what) in [
         (write("h:1", "2", 7), false, "its metadata has changed"),
@@ -80,7 +89,7 @@ fn failed_calls_to_an_instance_are_remembered_until_its_address_or_lease_changes
         (write("h:2", "2", 8), true, "its process was started again"),
         (write("h:2", "3", 9), true, "its process was started again with other metadata"),
     ] {
-        tracker.instances()[0].health().record_failure(now());
+        tracker.instances().get(0).expect("one").health().record_failure(now());
         tracker.update(next);
         assert_eq!(is_usable(&tracker), is_forgotten, "{what}");
     }

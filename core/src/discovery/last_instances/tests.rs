@@ -7,12 +7,12 @@ fn at(seconds: u64) -> SuspendAwareInstant {
 
 /// `found` has the ids that etcd lists at each of these seconds. Returns the ids that a service view shows in the end.
 fn shown<const N: usize>(last: &mut LastInstances, found: [(u64, &str); N]) -> String {
-    let (mut shown, mut known) = (Vec::new(), BTreeMap::new());
+    let (mut shown, mut known) = (Arc::default(), BTreeMap::new());
     let new = |id: &str| Arc::new(ListedInstance::new(Descriptor::new("a", id, "h")));
     for (seconds, ids) in found {
         // As in a view, the lists share the instances that have not changed.
         let instance = |id| Arc::clone(known.entry(id).or_insert_with(|| new(id)));
-        shown = last.instances_to_show(&shown, ids.split_whitespace().map(instance).collect(), at(seconds));
+        shown = last.instances_to_show(&shown, Arc::new(ids.split_whitespace().map(instance).collect()), at(seconds));
     }
     shown.iter().map(|instance| instance.id.as_str()).collect::<Vec<_>>().join(" ")
 }
@@ -58,21 +58,4 @@ fn the_last_instances_are_removed_when_others_register_or_after_the_timeout() {
 fn without_keep_last_and_without_instances_nothing_is_kept() {
     assert_eq!(shown(&mut LastInstances::new(Duration::ZERO), [(1, "1"), (2, "")]), "");
     assert_eq!(shown(&mut keep_for_100_s(), [(1, ""), (2, "")]), "");
-}
-
-#[test]
-fn unchanged_instances_are_skipped() {
-    let all =
-        BTreeMap::from_iter(('a'..='e').map(|id| (id, Arc::new(ListedInstance::new(Descriptor::new("a", id, "h"))))));
-    let list = |ids: &str| Vec::from_iter(ids.chars().map(|id| all[&id].clone()));
-    for [before, after, removed, added] in [
-        ["abc", "abc", "", ""],
-        ["abc", "ac", "b", ""],
-        ["ab", "abc", "", "c"],
-        ["abce", "acde", "b", "d"],
-        ["ab", "", "ab", ""],
-    ] {
-        let found = differences(&list(before), &list(after));
-        assert_eq!(found.map(|list| String::from_iter(list.iter().map(|it| it.id.as_str()))), [removed, added]);
-    }
 }

@@ -1,10 +1,24 @@
+use std::cell::Cell;
 use std::collections::BTreeMap;
+use std::hash::Hasher;
 
 use super::*;
+use crate::discovery::instance_list::{ListBuilder, MAX_CHUNK_LEN};
 use crate::discovery::round_robin::MAX_POSITIONS;
 use crate::discovery::service_call::ServiceCall;
 
-type List = Arc<[Arc<ListedInstance>]>;
+type List = Arc<InstanceList>;
+
+impl std::ops::Index<usize> for InstanceList {
+    type Output = Arc<ListedInstance>;
+    fn index(&self, index: usize) -> &Self::Output {
+        self.get(index).expect("an instance")
+    }
+}
+
+fn without_first(list: &List) -> List {
+    Arc::new(list.iter().skip(1).cloned().collect())
+}
 
 /// Instances with the ids 0, 1, … and these weights.
 fn instances<const N: usize>(weights: [&str; N]) -> List {
@@ -13,15 +27,18 @@ fn instances<const N: usize>(weights: [&str; N]) -> List {
         let instance = Descriptor::new("s", id.to_string(), "h").with_metadata("weight", weight);
         Arc::new(ListedInstance::new(instance.with_metadata("zone", zone)))
     };
-    weights.into_iter().enumerate().map(instance).collect()
+    Arc::new(weights.into_iter().enumerate().map(instance).collect())
 }
 
-fn id(picked: Option<&ListedInstance>) -> Option<&str> {
+fn id(picked: Option<&Arc<ListedInstance>>) -> Option<&str> {
     picked.map(|instance| instance.id.as_str())
 }
 
 /// How often each instance is picked.
-fn shares<'a>(times: usize, mut pick: impl FnMut(usize) -> Option<&'a ListedInstance>) -> BTreeMap<&'a str, usize> {
+fn shares<'a>(
+    times: usize,
+    mut pick: impl FnMut(usize) -> Option<&'a Arc<ListedInstance>>,
+) -> BTreeMap<&'a str, usize> {
     let mut shares = BTreeMap::new();
     for n in 0..times {
         *shares.entry(id(pick(n)).expect("an instance")).or_default() += 1;
@@ -42,7 +59,8 @@ fn a_failed_instance_is_skipped_and_the_others_share_its_calls() {
     assert_eq!(shares(400, |_| picker.pick_next(&all)).into_values().collect::<Vec<_>>(), [100; 4], "all have failed");
     assert_eq!(shares(400, |_| picker.pick_with(&all, &PickOptions::new())).into_values().min(), Some(100));
     assert!(
-        picker.pick_next(&[]).is_none() && picker.pick_with(&List::default(), &PickOptions::new().key("k")).is_none()
+        picker.pick_next(&List::default()).is_none()
+            && picker.pick_with(&List::default(), &PickOptions::new().key("k")).is_none()
     );
 }
 
@@ -154,11 +172,11 @@ fn a_key_stays_at_its_instance_and_few_keys_move() {
         for (id, share) in ["0", "1", "2", "3"].into_iter().zip(shares) {
             assert!(count(&before, id).abs_diff(share) < 100, "{id}: {}", count(&before, id));
         }
-        for (before, after) in before.iter().zip(assign_keys(&all[1..].into(), weighted)) {
+        for (before, after) in before.iter().zip(assign_keys(&without_first(&all), weighted)) {
             assert!(*before == after || before == "0", "only the keys of the removed instance have moved");
         }
         all[0].health().record_failure(SuspendAwareInstant::now());
-        assert_eq!(assign_keys(&all, weighted), assign_keys(&all[1..].into(), weighted), "as if it were gone");
+        assert_eq!(assign_keys(&all, weighted), assign_keys(&without_first(&all), weighted), "as if it were gone");
         all[0].health().record_recovery();
         assert_eq!(assign_keys(&all, weighted), before);
     }
@@ -229,10 +247,123 @@ fn candidates_are_computed_once_for_each_list_and_set_of_options() {
         assert!(!Arc::ptr_eq(&first, &picker.candidates(&all, &other)), "{other:?}");
     }
     assert!(Arc::ptr_eq(&first, &picker.candidates(&all, &zone("a"))));
-    assert_eq!(id(picker.pick_with(&all[1..].into(), &zone("a"))), Some("1"), "the list has changed");
+    assert_eq!(id(picker.pick_with(&without_first(&all), &zone("a"))), Some("1"), "the list has changed");
     let long = "x".repeat(100_000);
     for n in 0..100 {
         picker.pick_with(&all, &PickOptions::new().with_metadata(&n.to_string(), &long));
     }
     assert!(picker.cache.read().expect("no panic").candidates.len() < 50, "the cache is bounded");
+}
+
+/// An instance of a long list. Every third is in zone a.
+fn numbered(number: usize, weight: &str) -> Arc<ListedInstance> {
+    let instance = Descriptor::new("s", format!("{number}{}", "-pod".repeat(number % 5)), "h");
+    let zone = ["a", "b", "c"][number % 3];
+    Arc::new(ListedInstance::new(instance.with_metadata("weight", weight).with_metadata("zone", zone)))
+}
+
+/// Instances that have these weights in turn.
+fn long_list(len: usize, weights: &[&str]) -> ListBuilder {
+    let mut builder = ListBuilder::default();
+    (0..len).for_each(|number| builder.insert(numbered(number, weights[number % weights.len()])));
+    builder
+}
+
+/// The formula of every version, without shortcuts.
+fn plain_choice<'a>(list: &'a List, key: &str, weighted: bool) -> Option<&'a Arc<ListedInstance>> {
+    let weighted = weighted && list.iter().any(|instance| instance.weight() > 0.0);
+    let weight = |instance: &ListedInstance| if weighted { instance.weight() } else { 1.0 };
+    let score = |instance: &ListedInstance| {
+        let mut hasher = siphasher::sip::SipHasher13::new();
+        hasher.write(format!("{key}\0{}", instance.id).as_bytes());
+        let drawn = (hasher.finish() >> 11) as f64 / (1_u64 << 53) as f64;
+        drawn.max(f64::MIN_POSITIVE).ln() / weight(instance)
+    };
+    let usable = list.iter().filter(|it| weight(it) > 0.0 && it.health().is_usable(SuspendAwareInstant::now));
+    usable.map(|it| (score(it), it)).max_by(|(a, _), (b, _)| a.total_cmp(b)).map(|(_, it)| it)
+}
+
+#[test]
+fn a_key_gets_the_instance_that_the_plain_formula_chooses() {
+    // With the tiny weights, scores overflow, and so are equal.
+    let weights: [&[&str]; 7] = [
+        &["1"],
+        &["0"],
+        &["1", "2", "0", "0.5", "heavy"],
+        &["1000000000", "999999999"],
+        &["1e-300", "1e9", "1"],
+        &["5e-324"],
+        &["1e-308", "5e-324", "3e-309", "1e-310"],
+    ];
+    for (weights, len) in weights.into_iter().flat_map(|weights| [2, 7, 600].map(|len| (weights, len))) {
+        let (list, picker) = (Arc::new(long_list(len, weights).list()), Picker::new());
+        for instance in list.iter().skip(2).step_by(4) {
+            instance.health().record_failure(SuspendAwareInstant::now());
+        }
+        for (n, weighted) in (0..40).flat_map(|n| [(n, false), (n, true)]) {
+            let key = format!("{}{n}", "k".repeat(n));
+            let picked = picker.pick_with(&list, &PickOptions::new().key(&key).weighted(weighted));
+            assert_eq!(id(picked), id(plain_choice(&list, &key, weighted)), "{key}, {len} of {weights:?}, {weighted}");
+        }
+    }
+}
+
+#[test]
+fn a_pick_after_a_change_looks_at_one_chunk_however_long_the_list_is() {
+    for len in [1_000, 10_000] {
+        let mut builder = long_list(len, &["1"]);
+        let looks = Cell::new(0);
+        let tier_of = |_: &Arc<ListedInstance>| {
+            looks.set(looks.get() + 1);
+            Some(Tier::Preferred)
+        };
+        let earlier = Candidates::new(&Arc::new(builder.list()), tier_of, Distribution::default(), None);
+        assert_eq!(looks.take(), len);
+        builder.insert(numbered(500, "2"));
+        Candidates::new(&Arc::new(builder.list()), tier_of, Distribution::default(), Some(&earlier));
+        assert!((1..=MAX_CHUNK_LEN).contains(&looks.get()), "{looks:?}");
+    }
+}
+
+#[test]
+fn picks_follow_the_changes_of_a_long_list() {
+    let (mut builder, picker) = (long_list(900, &["1", "3"]), Picker::new());
+    let zone_a = PickOptions::new().prefer("zone", "a");
+    // The changes replace, split and join chunks, which moves the others.
+    for (removed, added, weight) in
+        [(0..0, 0..0, ""), (0..0, 300..304, "0"), (0..0, 1000..1300, "2"), (200..500, 0..0, "")]
+    {
+        removed.for_each(|number| builder.remove(&numbered(number, "").id));
+        added.for_each(|number| builder.insert(numbered(number, weight)));
+        let list = Arc::new(builder.list());
+        assert_eq!(shares(list.len(), |_| picker.pick_next(&list)).len(), list.len());
+        let in_zone = Vec::from_iter(list.iter().filter(|instance| instance.metadata["zone"] == "a"));
+        let once_each = BTreeMap::from_iter(in_zone.iter().map(|instance| (instance.id.as_str(), 1)));
+        assert_eq!(shares(in_zone.len(), |_| picker.pick_with(&list, &zone_a)), once_each);
+
+        for key in ["a", "b", "c", "d"] {
+            let picked = picker.pick_with(&list, &PickOptions::new().key(key).weighted(true));
+            assert_eq!(id(picked), id(plain_choice(&list, key, true)));
+        }
+
+        let total: f64 = in_zone.iter().map(|instance| instance.weight()).sum();
+        let picked = shares(total as usize * 20, |_| picker.pick_with(&list, &zone_a.clone().weighted(true)));
+        for instance in in_zone {
+            let share = picked.get(instance.id.as_str()).copied().unwrap_or(0);
+            assert!(share.abs_diff(instance.weight() as usize * 20) <= 5, "{share} for {instance:?}");
+        }
+    }
+}
+
+#[test]
+fn the_cache_keeps_no_instance_alive_and_does_not_grow_with_changes() {
+    let (mut builder, picker) = (long_list(3, &["1"]), Picker::new());
+    let first = Arc::downgrade(&builder.list()[0]);
+    picker.pick_with(&Arc::new(builder.list()), &PickOptions::new());
+    let size = || picker.cache.read().expect("no panic").size;
+    let size_before = size();
+    builder.insert(numbered(0, "2"));
+    assert!(first.upgrade().is_none());
+    picker.pick_with(&Arc::new(builder.list()), &PickOptions::new());
+    assert_eq!(size(), size_before);
 }
