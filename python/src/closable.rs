@@ -87,7 +87,7 @@ impl<V: Clone> ClosableView<V> {
         &self,
         py: Python<'_>,
         source: impl FnOnce(V) -> S,
-        convert: fn(Python<'_>, E) -> PyResult<Py<PyAny>>,
+        convert: impl Fn(Python<'_>, E) -> PyResult<Py<PyAny>> + Clone + Send + 'static,
     ) -> PyResult<EventStream> {
         let Inner { op, connection, closed: token, .. } = self.0.get_ignoring_fork();
         catch_errors(py, op, || {

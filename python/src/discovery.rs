@@ -1,9 +1,11 @@
 //! Finds the instances of services.
 
+mod descriptor_cache;
+mod predicate;
 pub(crate) mod view;
 
 use gocore_etcd_core::bridge::stream_until_end;
-use gocore_etcd_core::{Client as CoreClient, Descriptor, Instances, Problem, ServiceEvent, ServiceEventKind};
+use gocore_etcd_core::{Client as CoreClient, Instances, Problem, ServiceEvent, ServiceEventKind};
 use pyo3::IntoPyObjectExt;
 use pyo3::prelude::*;
 
@@ -52,11 +54,8 @@ fn instances_to_py(py: Python<'_>, found: Instances) -> PyResult<Py<PyAny>> {
     let Instances { instances, revision, problems } = found;
     let problem = |Problem { key, error }| Ok((key, to_py_exception(py, &error)?));
     let problems: Vec<_> = problems.into_iter().map(problem).collect::<PyResult<_>>()?;
-    (descriptors_to_py(py, instances)?, revision, problems).into_py_any(py)
-}
-
-pub(crate) fn descriptors_to_py(py: Python<'_>, instances: Vec<Descriptor>) -> PyResult<Vec<Py<PyAny>>> {
-    instances.into_iter().map(|each| descriptor_to_py(py, each)).collect()
+    let instances: Vec<_> = instances.into_iter().map(|each| descriptor_to_py(py, each)).collect::<PyResult<_>>()?;
+    (instances, revision, problems).into_py_any(py)
 }
 
 fn event_to_py(py: Python<'_>, event: ServiceEvent) -> PyResult<Py<PyAny>> {
