@@ -83,6 +83,7 @@ pub(crate) fn metadata(
 /// Ownership: the caller frees an instance that a call or gocore_etcd_instance_clone returned with
 /// gocore_etcd_instance_free. An instance of a listing or an event is const and borrowed from it. Threads: any number
 /// may read it at once.
+#[derive(Clone)]
 pub struct gocore_etcd_instance(Arc<Content>);
 
 /// The content, shared by all clones.
@@ -223,7 +224,7 @@ pub extern "C" fn gocore_etcd_instance_metadata_value(
 /// Ownership: the caller frees the result with gocore_etcd_instance_free.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_instance_clone(instance: *const gocore_etcd_instance) -> *mut gocore_etcd_instance {
-    read_handle_or(instance, ptr::null_mut(), |instance| out::into_raw(gocore_etcd_instance(instance.0.clone())))
+    read_handle_or(instance, ptr::null_mut(), |instance| out::into_raw(instance.clone()))
 }
 
 /// Frees an instance. Instances that are borrowed from a listing, an event or a callback must not be freed. NULL is

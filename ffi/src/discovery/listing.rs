@@ -6,7 +6,8 @@ use std::ffi::c_char;
 use std::ptr;
 use std::sync::Arc;
 
-use gocore_etcd_core::{Descriptor, Instances};
+use gocore_etcd_core::Instances;
+use gocore_etcd_core::bridge::SharedInstances;
 
 use crate::common::args::read_handle_or;
 use crate::common::error::gocore_etcd_error;
@@ -37,9 +38,10 @@ impl From<Instances> for gocore_etcd_instance_listing {
 }
 
 /// The listing of a `gocore_etcd_service_view`.
-impl From<Vec<Descriptor>> for gocore_etcd_instance_listing {
-    fn from(instances: Vec<Descriptor>) -> Self {
-        Instances { instances, revision: 0, problems: Vec::new() }.into()
+impl From<SharedInstances> for gocore_etcd_instance_listing {
+    fn from(instances: SharedInstances) -> Self {
+        let instances = instances.map(|instance| instance.converted());
+        Self(Arc::new(Content { instances, revision: 0, problems: Vec::new() }))
     }
 }
 

@@ -24,12 +24,24 @@ struct Instances {
 
 namespace detail {
 
+/// Copies the instances of a listing, into the memory of those that `target` has.
+inline void overwrite(std::vector<Descriptor> &target, const gocore_etcd_instance_listing *listing)
+{
+    const size_t count = gocore_etcd_instance_listing_len(listing);
+    if (target.size() > count)
+        target.resize(count);
+    target.reserve(count);
+    for (size_t n = 0; n < target.size(); ++n)
+        overwrite(target[n], gocore_etcd_instance_listing_instance(listing, n));
+    while (target.size() < count)
+        target.push_back(descriptor_of(gocore_etcd_instance_listing_instance(listing, target.size())));
+}
+
 /// Copies of results of the C interface.
 inline std::vector<Descriptor> descriptors_of(const gocore_etcd_instance_listing *listing)
 {
-    std::vector<Descriptor> found(gocore_etcd_instance_listing_len(listing));
-    for (size_t n = 0; n < found.size(); ++n)
-        found[n] = descriptor_of(gocore_etcd_instance_listing_instance(listing, n));
+    std::vector<Descriptor> found;
+    overwrite(found, listing);
     return found;
 }
 

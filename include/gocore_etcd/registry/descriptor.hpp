@@ -32,20 +32,52 @@ inline bool operator!=(const Descriptor &a, const Descriptor &b) { return !(a ==
 
 namespace detail {
 
+/// A string of an instance of the C interface. `get` is its getter, and `index` that of a metadata entry.
+template <auto get, typename... Index> std::string_view text_of(const gocore_etcd_instance *instance, Index... index)
+{
+    size_t len = 0;
+    const char *text = get(instance, index..., &len);
+    return {text == nullptr ? "" : text, len};
+}
+
 /// Copies an instance of the C interface.
 inline Descriptor descriptor_of(const gocore_etcd_instance *instance)
 {
-    size_t len = 0;
-    const auto copy = [&](const char *text) { return std::string(text == nullptr ? "" : text, len); };
-    Descriptor found;
-    found.name = copy(gocore_etcd_instance_name(instance, &len));
-    found.id = copy(gocore_etcd_instance_id(instance, &len));
-    found.address = copy(gocore_etcd_instance_address(instance, &len));
-    for (size_t n = 0; n < gocore_etcd_instance_metadata_len(instance); ++n) {
-        std::string key = copy(gocore_etcd_instance_metadata_key(instance, n, &len));
-        found.metadata.emplace(std::move(key), copy(gocore_etcd_instance_metadata_value(instance, n, &len)));
-    }
+    Descriptor found{std::string(text_of<gocore_etcd_instance_name>(instance)),
+                     std::string(text_of<gocore_etcd_instance_id>(instance)),
+                     std::string(text_of<gocore_etcd_instance_address>(instance))};
+    for (size_t n = 0, count = gocore_etcd_instance_metadata_len(instance); n < count; ++n)
+        found.metadata.emplace_hint(found.metadata.end(), text_of<gocore_etcd_instance_metadata_key>(instance, n),
+                                    text_of<gocore_etcd_instance_metadata_value>(instance, n));
     return found;
+}
+
+/// As descriptor_of, into the memory of another instance. Those of one service mostly have the same metadata keys, so
+/// this seldom allocates.
+inline void overwrite(Descriptor &target, const gocore_etcd_instance *instance)
+{
+    const auto set = [](std::string &old, std::string_view text) {
+        if (old != text)
+            old = text;
+    };
+    set(target.name, text_of<gocore_etcd_instance_name>(instance));
+    set(target.id, text_of<gocore_etcd_instance_id>(instance));
+    set(target.address, text_of<gocore_etcd_instance_address>(instance));
+    // Both are sorted by the bytes of their keys.
+    Metadata &metadata = target.metadata;
+    auto old = metadata.begin();
+    for (size_t n = 0, count = gocore_etcd_instance_metadata_len(instance); n < count; ++n) {
+        const std::string_view key = text_of<gocore_etcd_instance_metadata_key>(instance, n);
+        const std::string_view value = text_of<gocore_etcd_instance_metadata_value>(instance, n);
+        int order = 1;
+        while (old != metadata.end() && (order = old->first.compare(key)) < 0)
+            old = metadata.erase(old);
+        if (order == 0)
+            set((old++)->second, value);
+        else
+            metadata.emplace_hint(old, key, value);
+    }
+    metadata.erase(old, metadata.end());
 }
 
 /// Metadata as a C array. It borrows the strings, and sets `error` if one of them contains NUL.

@@ -242,6 +242,47 @@ static void test_pick(gocore_etcd_client *client)
     gocore_etcd_service_view_free(view);
 }
 
+static bool note_first_id(void *first_id, const gocore_etcd_instance *instance)
+{
+    if (*(const char **)first_id != NULL)
+        return false;
+    *(const char **)first_id = gocore_etcd_instance_id(instance, NULL);
+    return true;
+}
+
+/* The strings of an instance stay at their address until it changes, so nothing has copied them. */
+static void test_shared_instances(gocore_etcd_client *client)
+{
+    gocore_etcd_registration *one = register_instance(client, "c/shared", "one"), *two;
+    gocore_etcd_pick_options options = GOCORE_ETCD_PICK_OPTIONS_INIT;
+    gocore_etcd_instance_listing *before, *after;
+    gocore_etcd_instance *picked;
+    gocore_etcd_service_view *view;
+    const char *id, *filtered_id = NULL;
+
+    EXPECT(OK, gocore_etcd_discovery_view(client, "c/shared", &view, &err));
+    EXPECT(OK, gocore_etcd_service_view_wait_synced(view, 1, 20000, NULL, &err));
+    before = gocore_etcd_service_view_instances(view);
+    id = gocore_etcd_instance_id(gocore_etcd_instance_listing_instance(before, 0), NULL);
+    two = register_instance(client, "c/shared", "two");
+    EXPECT(OK, gocore_etcd_service_view_wait_synced(view, 2, 20000, NULL, &err));
+    after = gocore_etcd_service_view_instances(view);
+    CHECK(gocore_etcd_instance_listing_len(before) == 1);
+    CHECK(gocore_etcd_instance_id(gocore_etcd_instance_listing_instance(after, 0), NULL) == id);
+    options.filter = note_first_id;
+    options.user_data = &filtered_id;
+    EXPECT(OK, gocore_etcd_service_view_pick_with(view, &options, &picked, &err));
+    CHECK(filtered_id == id && gocore_etcd_instance_id(picked, NULL) == id);
+
+    gocore_etcd_instance_listing_free(before);
+    gocore_etcd_instance_listing_free(after);
+    deregister(one);
+    deregister(two);
+    gocore_etcd_service_view_free(view);
+    CHECK(strcmp(gocore_etcd_instance_id(picked, NULL), "one") == 0);
+    gocore_etcd_instance_free(picked);
+}
+
 int main(int argc, char **argv)
 {
     gocore_etcd_client *client;
@@ -251,6 +292,7 @@ int main(int argc, char **argv)
     test_watch(client);
     test_view(client);
     test_pick(client);
+    test_shared_instances(client);
     close_and_free(client);
     return 0;
 }

@@ -122,6 +122,48 @@ static void test_pick(etcd::Client &client)
     CHECK(view.pick_with({}, preferred)->id == "two" && !view.call({{{"zone", "c"}}}));
 }
 
+/// A filter and a handler get each instance in the memory of another, of which nothing may remain.
+static void test_reused_memory(etcd::Client &client)
+{
+    using List = std::vector<etcd::Descriptor>;
+    const etcd::Metadata kinds[] = {{{"b", "1"}, {"d", "2"}}, {{"a", "3"}, {"d", ""}, {"\xc3\xa4", "4"}},
+                                    {{"c", "5"}, {"\xc3\xa4", "6"}}, {}, {{"", "7"}, {"e", std::string(50, '8')}},
+                                    {{"a", "9"}}};
+    const auto view = client.service_view("cpp/reused");
+    Recorder<List> by_reference, by_value, changed;
+    const etcd::Subscription subscriptions[] = {
+        view.on_change([&](const List &list, const etcd::Error &) { by_reference.add(list); }),
+        view.on_change([&](List list, const etcd::Error &) { by_value.add(std::move(list)); }),
+        view.on_change([&](auto &&list, const etcd::Error &) {
+            changed.add(list);
+            list.insert(list.begin(), {"other", "other", "other", {{"b", "other"}}});
+        })};
+    List expected;
+    const auto check = [&] {
+        for (auto *lists : {&by_reference, &by_value, &changed})
+            lists->wait_until([&](const List &list) { return list == expected; });
+        List filtered;
+        etcd::PickOptions options;
+        options.filter = [&](const etcd::Descriptor &instance) {
+            filtered.push_back(instance);
+            return false;
+        };
+        CHECK(!view.pick_with(options) && filtered == expected && view.instances() == expected);
+    };
+    // Each instance comes and goes at the front, which moves all others.
+    std::vector<etcd::Registration> registrations;
+    for (const auto &metadata : kinds) {
+        expected.insert(expected.begin(), {"cpp/reused", std::to_string(9 - expected.size()), "h:1", metadata});
+        registrations.push_back(client.register_service(expected.front()));
+        check();
+    }
+    for (; !registrations.empty(); registrations.pop_back()) {
+        registrations.back().deregister();
+        expected.erase(expected.begin());
+        check();
+    }
+}
+
 int main(int argc, char **argv)
 {
     CHECK(argc > 1);
@@ -129,6 +171,7 @@ int main(int argc, char **argv)
     test_discover(client);
     test_watch(client);
     test_pick(client);
+    test_reused_memory(client);
     client.close();
     return 0;
 }

@@ -2,15 +2,19 @@
 // and nothing is lost or done twice.
 #include "check.hpp"
 
+#include <atomic>
 #include <cstdlib>
 #include <new>
 
 /// The number of this thread's allocations that succeed before one fails. If it is negative, none fails.
 static thread_local int fails_at = -1;
+/// The number of allocations of all threads.
+static std::atomic<int> allocations;
 
 // Not inlined, because gcc would warn that malloc and delete do not match.
 [[gnu::noinline]] void *operator new(std::size_t size)
 {
+    ++allocations;
     if (fails_at >= 0 && fails_at-- == 0)
         throw std::bad_alloc();
     if (void *memory = std::malloc(size == 0 ? 1 : size))
@@ -185,6 +189,29 @@ static void test_discovery(etcd::Client &client)
 }
 
 /// Configuration documents are strings, which are copied.
+/// A filter and a handler that takes a reference cost no allocation for each instance.
+static void test_view_allocations(etcd::Client &client)
+{
+    constexpr int count = 30;
+    std::vector<etcd::Registration> registrations;
+    for (int n = 0; n < count; ++n)
+        registrations.push_back(
+            client.register_service({"memory/many", std::to_string(10 + n), long_text, {{"zone", long_text}}}));
+    const auto view = client.service_view("memory/many");
+    view.wait_synced(count);
+    etcd::PickOptions options;
+    options.filter = [](const etcd::Descriptor &) { return false; };
+    const int before_pick = allocations;
+    CHECK(!view.pick_with(options) && allocations - before_pick < count);
+
+    Recorder<int> totals;
+    const auto changes =
+        view.on_change([&](const std::vector<etcd::Descriptor> &, const etcd::Error &) { totals.add(allocations); });
+    const int at_first_list = totals.nth(0);
+    registrations.back().deregister();
+    CHECK(totals.nth(1) - at_first_list < count);
+}
+
 static void test_configuration(etcd::Client &client)
 {
     const std::string json = "{\"a\":\"" + long_text + "\"}";
@@ -232,6 +259,7 @@ int main(int, char **argv)
     test_election(*client);
     test_registry(*client);
     test_discovery(*client);
+    test_view_allocations(*client);
     test_configuration(*client);
     test_error_message(*client);
     client->close();
