@@ -46,6 +46,9 @@ impl Lines {
     }
 
     fn add_maps(&mut self, prefix: &str, is_in_list: bool, maps: [Side<'_, RawMap>; 2]) {
+        if maps[0].0.entries == maps[1].0.entries {
+            return;
+        }
         for key in maps.iter().flat_map(|(_, shown)| shown.entries.keys()).collect::<BTreeSet<_>>() {
             let name = match key.char_indices().nth(MAX_KEY_CHARS) {
                 Some((end, _)) => key_in_path(&key[..end]) + "…",

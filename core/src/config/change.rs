@@ -1,5 +1,7 @@
 //! Changes of a stored document: what a program writes is a list of changed paths, so that it keeps what others wrote.
 
+use std::collections::BTreeMap;
+
 use super::value::{Map, Value};
 
 /// One change of a document.
@@ -16,6 +18,33 @@ pub(crate) fn difference(old: &Map, new: &Map) -> Vec<Change> {
     let mut changes = Vec::new();
     collect_changes(&mut Vec::new(), old, new, &mut changes);
     changes
+}
+
+/// The [`difference`] that these changes make to `map`. Copies only the entries that they touch.
+pub(super) fn effective_changes(map: &Map, changes: &[Change]) -> Vec<Change> {
+    let old = touched_part(map, changes.iter().map(|change| change.path.as_slice()).collect());
+    let mut new = old.clone();
+    changes.iter().for_each(|change| set(&mut new, &change.path, change.value.as_ref()));
+    difference(&old, &new)
+}
+
+/// The entries on these paths. A map also keeps one other key, so that it is empty only if the whole map is.
+fn touched_part(map: &Map, paths: Vec<&[String]>) -> Map {
+    let mut by_key = BTreeMap::<_, Vec<_>>::new();
+    for (key, rest) in paths.into_iter().filter_map(<[_]>::split_first) {
+        by_key.entry(key).or_default().push(rest);
+    }
+    let mut part =
+        Map::from_iter(map.keys().find(|key| !by_key.contains_key(key)).map(|key| (key.clone(), Value::Null)));
+    for (key, paths) in by_key {
+        let value = match map.get(key) {
+            Some(Value::Map(below)) if paths.iter().all(|rest| !rest.is_empty()) => touched_part(below, paths).into(),
+            Some(value) => value.clone(),
+            None => continue,
+        };
+        part.insert(key.clone(), value);
+    }
+    part
 }
 
 fn collect_changes(path: &mut Vec<String>, old: &Map, new: &Map, changes: &mut Vec<Change>) {

@@ -2,9 +2,11 @@
 
 mod lower_case;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::borrow::Cow;
+use std::collections::BTreeSet;
 
 use self::lower_case::lower_char;
+use super::key_map::{KeyMap, Pair};
 
 /// Converts to lower case as Go's `strings.ToLower` does: each code point on its own, with Unicode's simple mapping.
 ///
@@ -16,7 +18,18 @@ pub(crate) fn lower(text: &str) -> String {
 
 /// A name without case, `_` and `-`, for an index of many names.
 pub fn normalize_name(name: &str) -> String {
-    Matching::Loose.letters(name).collect()
+    normalized(name).into_owned()
+}
+
+/// As [`normalize_name`]. Borrows exactly if that does not change the name.
+pub(crate) fn normalized(name: &str) -> Cow<'_, str> {
+    let letters = Matching::Loose.letters(name);
+    if name.bytes().all(|byte| byte.is_ascii() && !matches!(byte, b'A'..=b'Z' | b'_' | b'-')) {
+        return Cow::Borrowed(name);
+    }
+    let mut normalized = String::with_capacity(name.len());
+    normalized.extend(letters);
+    if normalized == name { Cow::Borrowed(name) } else { Cow::Owned(normalized) }
 }
 
 /// Whether `joined` is `name` without its `_` and `-`, none of which touches a digit: `node1` may not mean `node-1`.
@@ -61,7 +74,8 @@ impl Matching {
             return Self::Case.same(one, other) || Self::Case.letters(one).eq(Self::Loose.letters(other));
         }
         let has_same_words = || {
-            let (one, other) = (self.separator_positions(one), self.separator_positions(other));
+            let one = self.separator_positions(one);
+            let other = if one.is_empty() { return true } else { self.separator_positions(other) };
             one.is_subset(&other) || other.is_subset(&one)
         };
         self.letters(one).eq(self.letters(other)) && (matches!(self, Self::Case | Self::Loose) || has_same_words())
@@ -69,6 +83,9 @@ impl Matching {
 
     /// How many letters precede each `_` and `-` that must not be moved.
     fn separator_positions(self, name: &str) -> BTreeSet<usize> {
+        if self == Self::Numbers && !name.bytes().any(|byte| byte.is_ascii_digit()) {
+            return BTreeSet::new();
+        }
         let is_digit: Vec<_> = self.letters(name).map(|letter| letter.is_ascii_digit()).collect();
         let parts_numbers = |at: &usize| is_digit.get(at.saturating_sub(1)..=*at) == Some(&[true, true]);
         let separators = name.chars().enumerate().filter(|(_, c)| matches!(c, '_' | '-'));
@@ -100,8 +117,8 @@ pub(crate) fn resolve<T: Copy>(
 }
 
 /// As [`resolve`], for the entries of a map.
-pub(crate) fn resolve_key<'a, V>(name: &str, map: &'a BTreeMap<String, V>) -> Option<(&'a String, &'a V)> {
-    map.get_key_value(name).or_else(|| resolve(name, map.iter(), |(key, _)| key))
+pub(crate) fn resolve_key<'a, V>(name: &str, map: &'a impl KeyMap<Value = V>) -> Option<Pair<'a, V>> {
+    map.pair(name).or_else(|| map.pairs_from("").find(|(key, _)| Matching::Loose.same(key, name)))
 }
 
 #[cfg(test)]

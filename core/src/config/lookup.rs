@@ -4,9 +4,9 @@ use serde::de::DeserializeOwned;
 
 use super::de;
 use super::document::Document;
-use super::letter_case::Matching;
-use super::path::{Node, Path};
-use super::raw_value::{RawMap, RawValue};
+use super::letter_case::{Matching, NameRule};
+use super::path::{self, Node, Path};
+use super::raw_value::{Entries, RawValue};
 use super::value::Value;
 use super::value_kind::ValueKind;
 use crate::base::error::{Error, ErrorKind, Result};
@@ -22,7 +22,7 @@ const OP: &str = "config.get";
 /// # Errors
 /// NotFound if there is no such value, or if it is null.
 pub fn value_at(document: &Document, path: &str) -> Result<Value> {
-    raw_at(document, &document.raw(), path).map(RawValue::value)
+    raw_at(document, path).map(RawValue::value)
 }
 
 /// The same value, converted by the rules of [`Document::to`].
@@ -30,20 +30,43 @@ pub fn value_at(document: &Document, path: &str) -> Result<Value> {
 /// # Errors
 /// Those of [`value_at`]. Malformed if the value does not fit the type; the error does not contain the value.
 pub fn typed_at<T: DeserializeOwned>(document: &Document, path: &str) -> Result<T> {
-    let root = document.raw();
     let malformed = |why: String| Error::new(ErrorKind::Malformed, OP).with_key(path).with_detail(why);
-    de::read(raw_at(document, &root, path)?).map_err(|error| malformed(error.to_string()))
+    de::read(raw_at(document, path)?).map_err(|error| malformed(error.to_string()))
 }
 
 impl Document {
+    /// The value at a dotted path such as `server.port`, without regard to case. The value may be a whole map.
+    ///
+    /// An item of a list is `servers.0` or `servers[0]`. A name with dots may be written as it is, or as
+    /// `kubernetes\.io/os` or `levels."org.web"`.
+    pub fn get(&self, path: &str) -> Option<&Value> {
+        // Only the maps of the raw form keep an index of their keys.
+        let root = &self.shared_raw().entries;
+        let mut keys = Vec::new();
+        match follow_simple(root, path, Matching::Case, |key| keys.push(key)) {
+            Ok(found) => found.and_then(|_| path::value_at(self.nested(), &keys)),
+            Err(NotSimple) => {
+                let (keys, _) = Path::parse_for(path, root, Matching::Case).find(root, Matching::Case)?;
+                path::value_at(self.nested(), &keys)
+            }
+        }
+    }
+
+    /// As [`Document::get`], with the written form.
+    #[doc(hidden)]
+    pub fn get_raw(&self, path: &str) -> Option<&RawValue> {
+        let root = &self.shared_raw().entries;
+        follow_simple(root, path, Matching::Case, drop)
+            .unwrap_or_else(|NotSimple| Path::get(path, root, Matching::Case))
+    }
+
     /// The keys of the map at a path, sorted, each with the path of its value. The empty path is the whole document.
     ///
     /// # Errors
     /// Those of [`value_at`]. Malformed if the value is not a map.
     #[doc(hidden)]
     pub fn keys_at(&self, path: &str) -> Result<Vec<(String, String)>> {
-        let root = self.raw();
-        let entries = if path.is_empty() { Some(&root.entries) } else { raw_at(self, &root, path)?.entries() };
+        let entries = if path.is_empty() { Some(&self.shared_raw().entries) } else { raw_at(self, path)?.entries() };
         let no_map = || Error::new(ErrorKind::Malformed, OP).with_key(path).with_detail("expected a map");
         let dot = if path.is_empty() { "" } else { "." };
         let with_path = |key: &String| (key.clone(), format!("{path}{dot}{}", Path::of([key])));
@@ -51,13 +74,15 @@ impl Document {
     }
 }
 
-/// `root` has the values of `document`.
-fn raw_at<'a>(document: &Document, root: &'a RawMap, path: &str) -> Result<&'a RawValue> {
-    let entries = &root.entries;
+fn raw_at<'a>(document: &'a Document, path: &str) -> Result<&'a RawValue> {
+    let entries = &document.shared_raw().entries;
     let is_set = |value: &&RawValue| value.kind() != ValueKind::Null;
     let not_found = |hint: &str| {
-        Error::new(ErrorKind::NotFound, OP).with_key(path).with_detail(format!("there is no such setting{hint}"))
+        Error::new(ErrorKind::NotFound, OP).with_key(path).with_detail(["there is no such setting", hint].concat())
     };
+    if let Ok(found) = follow_simple(entries, path, document.default_paths(), drop) {
+        return found.filter(is_set).ok_or_else(|| not_found(""));
+    }
     // Most paths are spelled as their keys, and need no look at the defaults.
     if let Some(value) = Path::get(path, entries, Matching::Case) {
         return Some(value).filter(is_set).ok_or_else(|| not_found(""));
@@ -69,3 +94,49 @@ fn raw_at<'a>(document: &Document, root: &'a RawMap, path: &str) -> Result<&'a R
         None => Err(not_found(&format!(" ({:?} is another name)", Path::of(similar_keys)))),
     }
 }
+
+/// The path needs the general search.
+struct NotSimple;
+
+/// Finds what [`Path::get`] finds, for a path without escapes through maps with simple keys. There each name can mean
+/// only one key. Calls `on_key` with each key and index on the way.
+///
+/// Returns None only if there is no such value in any spelling.
+fn follow_simple<'a: 'k, 'k>(
+    root: &'a Entries,
+    path: &'k str,
+    rule: impl NameRule,
+    mut on_key: impl FnMut(&'k str),
+) -> Result<Option<&'a RawValue>, NotSimple> {
+    const MAX_STEPS: usize = 16;
+    if path.bytes().any(|byte| matches!(byte, b'\\' | b'"')) {
+        return Err(NotSimple);
+    }
+    let (mut above, mut steps) = ([""; MAX_STEPS], 0);
+    let mut value = None::<&RawValue>;
+    for part in path.split('.') {
+        let (name, indexes) = path::split_indexes(part);
+        // `[0]` alone is a name.
+        if !indexes.is_empty() && name.is_empty() {
+            return Err(NotSimple);
+        }
+        for (name, is_index) in [(name, false)].into_iter().chain(indexes.into_iter().rev().map(|it| (it, true))) {
+            let found = match value.map_or(Some(root), Node::entries).filter(|_| !is_index) {
+                Some(entries) if !entries.has_simple_keys() => return Err(NotSimple),
+                Some(entries) => entries.only_spelling(name).map(|(key, value)| (key.as_str(), value)),
+                None => value.and_then(|list| Some((name, list.items()?.get(path::index(name)?)?))),
+            };
+            let Some((key, found)) = found else { return Ok(None) };
+            let is_meant =
+                key == name || key.eq_ignore_ascii_case(name) || rule.matching(&above[..steps], name).same(key, name);
+            *above.get_mut(steps).filter(|_| is_meant).ok_or(NotSimple)? = name;
+            on_key(key);
+            steps += 1;
+            value = Some(found);
+        }
+    }
+    Ok(value)
+}
+
+#[cfg(test)]
+mod tests;

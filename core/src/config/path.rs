@@ -99,8 +99,8 @@ fn plain_name(text: &str) -> Part<'_> {
     (name.replace("\\.", "."), indexes, dot.map(|at| &text[at + 1..]))
 }
 
-/// `[-1]` is an index too, although it selects no item.
-fn split_indexes(mut text: &str) -> (&str, Vec<&str>) {
+/// The name, and the indexes after it, the last one first. `[-1]` is an index too, although it selects no item.
+pub(super) fn split_indexes(mut text: &str) -> (&str, Vec<&str>) {
     let mut indexes = Vec::new();
     while let Some((before, digits)) = text.strip_suffix(']').and_then(|text| text.rsplit_once('['))
         && index(digits.strip_prefix('-').unwrap_or(digits)).is_some()

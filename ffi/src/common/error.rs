@@ -3,7 +3,9 @@
 //! Every function that can fail returns a status and, if the caller wants it, an error with the details.
 
 use std::ffi::{CStr, CString, c_char};
+use std::sync::OnceLock;
 
+use gocore_etcd_core::bridge::{happens_after, happens_before};
 use gocore_etcd_core::{Error, ErrorKind};
 
 use crate::common::args::read_handle_or;
@@ -90,14 +92,34 @@ impl From<ErrorKind> for Status {
 /// client and outlives all of them. Threads: only one thread may free it; any thread may call the getters.
 pub struct gocore_etcd_error {
     error: Error,
-    message: CString,
+    message: OnceLock<CString>,
 }
 
 impl From<Error> for gocore_etcd_error {
     fn from(error: Error) -> Self {
-        let message = CString::new(error.to_string().replace('\0', "\\0")).unwrap_or_default();
+        // A missing value is an ordinary answer. Its message is rarely read, and takes longer than looking up a setting.
+        let message = if error.kind() == ErrorKind::NotFound { OnceLock::new() } else { message_of(&error).into() };
         Self { error, message }
     }
+}
+
+impl gocore_etcd_error {
+    fn message(&self) -> *const c_char {
+        let message = self.message.get_or_init(|| {
+            let message = message_of(&self.error);
+            happens_before(&TSAN_MESSAGE_ORDER);
+            message
+        });
+        happens_after(&TSAN_MESSAGE_ORDER);
+        message.as_ptr()
+    }
+}
+
+/// An address on which ThreadSanitizer is told that a message is complete before any thread reads it.
+static TSAN_MESSAGE_ORDER: u8 = 0;
+
+fn message_of(error: &Error) -> CString {
+    CString::new(error.to_string().replace('\0', "\\0")).unwrap_or_default()
 }
 
 /// The kind of the failure, which is the status that the call returned. GOCORE_ETCD_STATUS_OK for NULL.
@@ -112,7 +134,7 @@ pub extern "C" fn gocore_etcd_error_status(error: *const gocore_etcd_error) -> g
 /// Ownership: a UTF-8 string that lives as long as `error`.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_error_message(error: *const gocore_etcd_error) -> *const c_char {
-    read_handle_or(error, std::ptr::null(), |error| error.message.as_ptr())
+    read_handle_or(error, std::ptr::null(), gocore_etcd_error::message)
 }
 
 /// Whether the same call can succeed later without a change.

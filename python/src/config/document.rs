@@ -13,11 +13,15 @@ use pyo3::prelude::*;
 use pyo3::types::{PyDict, PyTuple, PyType};
 use serde::de::DeserializeOwned;
 
+use self::values::RawConverter;
 use crate::shared::error::to_py_err;
 
 /// Returns the document as a new tree of dicts.
 pub(crate) fn to_dict<'py>(py: Python<'py>, document: &CoreDocument) -> PyResult<Bound<'py, PyDict>> {
-    values::to_dict(py, document.nested())
+    match document.written() {
+        Some(raw) => RawConverter::plain(py).dict(raw),
+        None => values::to_dict(py, document.nested()),
+    }
 }
 
 /// A configuration: a tree of values with string keys, and the revision at which it was read or saved.
@@ -53,12 +57,10 @@ impl Document {
     /// Case does not matter. The value may be a whole dict.
     #[pyo3(signature = (path, default=None))]
     fn get(&self, py: Python<'_>, path: &str, default: Option<Py<PyAny>>) -> PyResult<Option<Py<PyAny>>> {
-        self.0.get(path).map_or(Ok(default), |value| values::to_py(py, value).map(Some))
+        self.0.get_raw(path).map_or(Ok(default), |value| Ok(Some(RawConverter::plain(py).value(value)?.unbind())))
     }
 
     /// Return every leaf (a scalar, a list or an empty dict) by its lower-case dotted path, in a new dict.
-    ///
-    /// Each path repeats the names of its parents, so the result can be much larger than the document.
     fn flat<'py>(&self, py: Python<'py>) -> PyResult<Bound<'py, PyDict>> {
         values::to_dict(py, &self.0.flat())
     }
@@ -70,16 +72,16 @@ impl Document {
 
     /// The values together with their source text, in the types of `gocore_etcd._internal.config.raw_value`.
     fn _raw(&self, py: Python<'_>) -> PyResult<Py<PyAny>> {
-        values::raw_map_to_py(py, &self.0.raw())
+        Ok(RawConverter::with_text(py).raw_map(&self.0.raw())?.unbind())
     }
 
     fn __getitem__(&self, py: Python<'_>, path: &str) -> PyResult<Py<PyAny>> {
-        let value = self.0.get(path).ok_or_else(|| PyKeyError::new_err(path.to_owned()))?;
-        values::to_py(py, value)
+        let value = self.0.get_raw(path).ok_or_else(|| PyKeyError::new_err(path.to_owned()))?;
+        Ok(RawConverter::plain(py).value(value)?.unbind())
     }
 
     fn __contains__(&self, path: &str) -> bool {
-        self.0.get(path).is_some()
+        self.0.get_raw(path).is_some()
     }
 
     fn __eq__(&self, other: &Self) -> bool {

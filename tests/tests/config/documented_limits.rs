@@ -32,16 +32,51 @@ async fn a_file_is_limited_in_size_values_depth_and_aliases() {
     let thousand_values = "x".repeat(999 * 64);
     let with_aliases = async |n| load(format!("a: &a {thousand_values}\nb: [{}]", "*a, ".repeat(n))).await;
     assert_limit([400, 401], Malformed, with_aliases).await;
+    let with_maps = async |n| load(format!("a: &a {{b: 1}}\nb: [{}]", "*a, ".repeat(n))).await;
+    assert_limit([40_000, 40_001], Malformed, with_maps).await;
+}
+
+/// JSON in which `count` values below one name count almost 1 MiB each. A list is a value too.
+fn with_long_paths(count: usize, is_list: bool) -> String {
+    let value = |n| if is_list { "1".to_owned() } else { format!(r#""{n:02}": 1"#) };
+    let values = (usize::from(is_list)..count).map(value).collect::<Vec<_>>().join(", ");
+    match is_list {
+        true => format!(r#"{{"{}": [{values}]}}"#, "p".repeat((1 << 20) + 256 - 4 - (1 << 15))),
+        false => format!(r#"{{"{}": {{{values}}}}}"#, "p".repeat((1 << 20) - 4)),
+    }
 }
 
 #[tokio::test]
-async fn a_file_with_a_very_long_parent_name_opens_but_is_not_sent_to_etcd() {
+async fn the_paths_of_any_document_are_limited() {
+    for is_list in [false, true] {
+        let json = |count| with_long_paths(count, is_list);
+        let yaml = |count| json(count).replacen('{', "{? ", 1);
+        assert_limit([16, 17], Malformed, async |n| load(yaml(n)).await).await;
+        assert_limit([16, 17], Malformed, async |n| Document::from_yaml(&yaml(n))).await;
+        assert_limit([16, 17], Malformed, async |n| Document::from_json(&json(n))).await;
+    }
+    let list = format!("{}: [{}]", "p".repeat(240), "1,".repeat(100_000));
+    load(list).await.expect("the paths in a list count only beyond 256 bytes");
+}
+
+#[tokio::test]
+async fn a_document_with_too_long_paths_is_not_saved() {
     let server = Server::plain().await;
     let source = client_of(&server).await.config_source("app").expect("source");
-    let values: String = (0..170).map(|n| format!("k{n}: 1, ")).collect();
-    let document = load(format!("? {}\n: {{{values}}}", "p".repeat(100_000))).await.expect("it opens");
-    let error = source.save(&document).await.expect_err("too large");
-    assert!(error.kind() == ResourceExhausted && error.to_string().contains("16 MiB"), "{error}");
+    let directory = tempfile::tempdir().expect("a directory");
+    let file = FileSource::new(directory.path(), "app").expect("source");
+    let too_large = |is_list| {
+        let values: serde_json::Value = serde_json::from_str(&with_long_paths(17, is_list)).expect("JSON");
+        Document::from_serialize(&values).expect("a map")
+    };
+    let [document, with_list] = [false, true].map(too_large);
+    for document in [&document, &with_list] {
+        for saved in [source.save(document).await, file.save(document).await, file.save_if(document, 0).await] {
+            let error = saved.expect_err("too large");
+            assert!(error.kind() == ResourceExhausted && error.to_string().contains("16 MiB"), "{error}");
+        }
+    }
+    assert!(!directory.path().join("app.yaml").exists());
     let compared = Editor(&source).load_readable(Some(&document)).await;
     assert_eq!(compared.expect_err("as `config diff` does").kind(), ResourceExhausted);
     assert_eq!(server.metrics().await.requests_of("Txn"), 0);

@@ -78,6 +78,8 @@ async fn a_document_that_expands_too_much_is_refused() {
         vec![map_with_long_name(200_000, 2000)],
         vec![format!("<<: [{}]", map_with_long_name(200_000, 2000))],
         vec![map_with_long_name(20_000, 500); 10],
+        vec![format!("[{}]", map_with_long_name(200_000, 2000))],
+        vec![aliases("{a: 1}", 10_001)],
         vec![aliases(&list, 300); 20],
         vec![aliases(&format!("1.{}", "0".repeat(100_000)), 5000)],
         vec![format!("[&a0 1{doubling}]"); 20],
@@ -94,11 +96,13 @@ async fn a_document_that_expands_too_much_is_refused() {
 }
 
 #[tokio::test]
-async fn a_long_name_in_a_saved_list_is_not_expanded() {
+async fn a_long_name_in_a_saved_list_is_read_within_the_limit() {
     needs!(Linux);
-    let Some(client) = client_with_memory_cap("a_long_name_in_a_saved_list_is_not_expanded").await else { return };
+    let Some(client) = client_with_memory_cap("a_long_name_in_a_saved_list_is_read_within_the_limit").await else {
+        return;
+    };
     let manager = watching_manager(&client).await;
-    let yaml = format!("port: 1\ntenants: [{}]", map_with_long_name(200_000, 2000));
+    let yaml = format!("port: 1\ntenants: [{}]", map_with_long_name(8000, 2000));
     let document = Document::from_yaml(&yaml).expect("YAML");
     let source = client.config_source("app").expect("a source");
     source.save(&document).await.expect("saved");

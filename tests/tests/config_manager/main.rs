@@ -19,6 +19,7 @@ mod flags;
 mod late_refusal;
 mod lists;
 mod manager;
+mod memory;
 mod names;
 mod origins;
 mod overlays;

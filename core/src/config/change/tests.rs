@@ -40,3 +40,21 @@ fn a_value_in_the_way_of_a_new_one_becomes_a_map_and_what_is_absent_stays_absent
     apply(&mut document, &[Change { path: path(&["a", "b"]), value: Some(2.into()) }]);
     assert_eq!(document, map([("a", map([("b", 2.into())]).into())]));
 }
+
+proptest! {
+    #![proptest_config(ProptestConfig::with_cases(1000))]
+    #[test]
+    fn effective_changes_are_the_difference_of_the_whole_documents(steps in [any_changes(), any_changes()]) {
+        let mut old = Map::new();
+        apply(&mut old, &steps[0]);
+        let mut new = old.clone();
+        apply(&mut new, &steps[1]);
+        prop_assert_eq!(effective_changes(&old, &steps[1]), difference(&old, &new));
+    }
+}
+
+fn any_changes() -> impl Strategy<Value = Vec<Change>> {
+    let value = prop::sample::select(vec![None, Some(Value::Null), Some(1.into()), Some(Map::new().into())]);
+    let change = (prop::collection::vec("[abc]", 1..4), value).prop_map(|(path, value)| Change { path, value });
+    prop::collection::vec(change, 0..8)
+}

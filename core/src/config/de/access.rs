@@ -95,7 +95,8 @@ pub(super) fn variant_with_content<'de, V: Visitor<'de>>(
     visitor: V,
 ) -> Result<V::Value, Mismatch> {
     // The defaults may have another variant than the file.
-    let is_in_top_layer = |key: &&String| map.top_layer_keys.is_empty() || map.top_layer_keys.contains(*key);
+    let is_in_top_layer =
+        |key: &&String| map.top_layer_keys.as_ref().is_none_or(|keys| keys.binary_search(key).is_ok());
     let mut top_layer = map.entries.iter().filter(|(key, _)| is_in_top_layer(key));
     if let (Some((key, value)), None) = (top_layer.next(), top_layer.next()) {
         let name = fields::matching_name(key, variants);

@@ -7,7 +7,6 @@
 //! themselves, nothing shows where the key ends, and it is the first part.
 
 use std::borrow::Cow;
-use std::collections::btree_map;
 
 use serde::de::value::CowStrDeserializer;
 use serde::de::{DeserializeSeed, Deserializer, Error, MapAccess, Visitor};
@@ -15,11 +14,11 @@ use serde::forward_to_deserialize_any;
 
 use super::{Asked, Kind, Mismatch, Node, Recorder, fields};
 use crate::base::escape::escape;
-use crate::config::raw_value::{RawMap, RawValue};
+use crate::config::raw_value::{EntriesIter, RawMap, RawValue};
 
 pub(super) struct Entries<'de> {
     /// The maps being read, the innermost last, each with the path that leads to it.
-    open: Vec<(String, btree_map::Iter<'de, String, RawValue>)>,
+    open: Vec<(String, EntriesIter<'de>)>,
     value: Option<(Cow<'de, str>, &'de RawValue)>,
     recorder: Recorder<'de>,
 }

@@ -1,12 +1,12 @@
 //! Deserializes a structure, and matches the names of fields and variants.
 
-use std::collections::{HashMap, HashSet, btree_map};
+use std::collections::{HashMap, HashSet};
 
 use serde::de::{DeserializeSeed, Error, MapAccess};
 
 use super::{Mismatch, Node, Recorder};
 use crate::config::letter_case::{normalize_name, resolve};
-use crate::config::raw_value::{Entries, RawValue};
+use crate::config::raw_value::{Entries, EntriesIter};
 
 /// The variant with this name, ignoring case, `_` and `-`, or the name itself if there is none.
 pub(super) fn matching_name<'a>(name: &'a str, variants: &[&'static str]) -> &'a str {
@@ -15,7 +15,7 @@ pub(super) fn matching_name<'a>(name: &'a str, variants: &[&'static str]) -> &'a
 
 /// The entries of a map, each with the name of the structure's field.
 pub(super) struct Fields<'de> {
-    entries: btree_map::Iter<'de, String, RawValue>,
+    entries: EntriesIter<'de>,
     /// The fields without a key of exactly their name, by their normalized name.
     unmatched: HashMap<String, &'static str>,
     value: Option<(&'de str, Node<'de>)>,

@@ -16,6 +16,7 @@ fn edit(before: &Map, wanted: &Map, last_read: &Map) -> Edit {
     Edit {
         leaves: leaf_edits(before, wanted),
         last_read_document: Some(Arc::new(last_read.clone())),
+        last_read_entries: None,
         refused_document: None,
         whole_document: wanted.clone(),
         overriding_layers: Map::new(),

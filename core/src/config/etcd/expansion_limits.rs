@@ -1,34 +1,43 @@
 //! Decides which stored values may be expanded, so that a few kilobytes in etcd cannot fill the memory of every reader.
 //!
-//! Only aliases, and maps that are stored under one key, expand. This library writes neither, so the limits never refuse
-//! a document that it has saved.
+//! Only aliases, and the paths in maps and lists that are stored under one key, expand. This library writes no aliases
+//! and checks the paths, so the limits never refuse a document that it has saved.
 
-use crate::config::flatten::MAX_PATH_BYTES;
-use crate::config::yaml::Expansion;
+use crate::config::path_limit::MAX_PATH_BYTES;
 
 /// How many values the aliases of all keys may add together.
 const MAX_ALIAS_VALUES: usize = 100_000;
 
-/// For each value of a document: why it is refused, if it is. The largest are refused, until the others fit.
-pub(super) fn refusals(expansions: &[Expansion]) -> Vec<Option<String>> {
-    let mut refusals = vec![None; expansions.len()];
-    for at in beyond(MAX_PATH_BYTES, expansions.iter().map(|it| it.path_bytes)) {
-        let limit = MAX_PATH_BYTES >> 20;
-        refusals[at] = Some(format!("this map makes the document too large: its paths may have {limit} MiB together"));
-    }
-    for at in beyond(MAX_ALIAS_VALUES, expansions.iter().map(|it| it.alias_values)) {
-        refusals[at] =
-            Some(format!("aliases make the document too large: those of all keys may add {MAX_ALIAS_VALUES} values"));
-    }
-    refusals
+/// A limit on a sum over all values of a document.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Limit {
+    AliasValues,
+    PathBytes,
 }
 
-/// The positions of the sizes that do not fit after all smaller ones.
-fn beyond(limit: usize, sizes: impl Iterator<Item = usize>) -> impl Iterator<Item = usize> {
-    let (mut sizes, mut total): (Vec<_>, usize) = (sizes.zip(0..).collect(), 0);
-    sizes.sort_unstable();
-    sizes.into_iter().filter_map(move |(size, at)| {
-        total = total.saturating_add(size);
-        (total > limit).then_some(at)
-    })
+impl Limit {
+    /// For each value: whether it is refused. The largest are refused, until the others fit.
+    pub(super) fn refuses(self, sizes: impl Iterator<Item = usize>) -> Vec<bool> {
+        let limit = if self == Self::AliasValues { MAX_ALIAS_VALUES } else { MAX_PATH_BYTES };
+        let mut sizes: Vec<_> = sizes.zip(0..).collect();
+        sizes.sort_unstable();
+        let (mut is_refused, mut total) = (vec![false; sizes.len()], 0_usize);
+        for (size, at) in sizes {
+            total = total.saturating_add(size);
+            is_refused[at] = total > limit;
+        }
+        is_refused
+    }
+
+    pub(super) fn refusal(self) -> String {
+        match self {
+            Self::AliasValues => {
+                format!("aliases make the document too large: those of all keys may add {MAX_ALIAS_VALUES} values")
+            }
+            Self::PathBytes => format!(
+                "this value makes the document too large: its paths may have {} MiB together",
+                MAX_PATH_BYTES >> 20
+            ),
+        }
+    }
 }

@@ -7,9 +7,8 @@ use std::time::Duration;
 use super::leaves::{Leaf, StoredState, expand_within_limits, malformed, without_prefix};
 use crate::base::error::{Error, Result};
 use crate::base::time::Deadline;
-use crate::config::flatten::leaves_unchecked;
-use crate::config::source::{ConfigChange, changed_paths};
-use crate::config::value::Map;
+use crate::config::source::ConfigChange;
+use crate::config::watched::Watched;
 use crate::protocol::watch::{Change, Update};
 
 /// How long the configuration must stay empty before a deletion is reported. The Go package go-core/etcd saves by
@@ -28,9 +27,8 @@ pub(super) struct Tracker {
     changed: bool,
     /// When a deletion is reported, unless something is stored again by then.
     deletion_due: Option<Deadline>,
-    /// The last reported document: its leaves (values that are not maps) by dotted path. `Some(None)` means that a
-    /// deletion was reported.
-    reported: Option<Option<Map>>,
+    /// The last reported document. `Some(None)` means that a deletion was reported.
+    reported: Option<Option<Watched>>,
     /// Whether the watch has failed since the last report.
     watch_failed: bool,
     /// The malformed values that were reported, with their mod revisions.
@@ -114,7 +112,7 @@ impl Tracker {
         self.changed = false;
         // Fails only for a malformed value that was already reported. Then the last document remains valid.
         let Ok(Some(document)) = self.stored.document(self.op, &self.prefix) else { return Ok(None) };
-        let change = self.report(Some(leaves_unchecked(&document.comparison_form())));
+        let change = self.report(Some(Watched(document.raw())));
         Ok(Some(ConfigChange { document: Some(document), ..change }))
     }
 
@@ -143,11 +141,9 @@ impl Tracker {
         self.reported_errors.clear();
     }
 
-    fn report(&mut self, leaves: Option<Map>) -> ConfigChange {
-        let none = Map::new();
-        let before = self.reported.as_ref().and_then(Option::as_ref).unwrap_or(&none);
-        let changed = changed_paths(before, leaves.as_ref().unwrap_or(&none));
-        self.reported = Some(leaves);
+    fn report(&mut self, document: Option<Watched>) -> ConfigChange {
+        let before = self.reported.replace(document.clone()).flatten().unwrap_or_default();
+        let changed = document.unwrap_or_default().changed_since(&before);
         self.watch_failed = false;
         ConfigChange { document: None, revision: self.stored.revision, changed }
     }

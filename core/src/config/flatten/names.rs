@@ -13,7 +13,7 @@ use crate::config::raw_value::{RawMap, RawValue};
 /// The keys that a path is read as, unless the leaf has a name: its parts. A path with an empty part or too many parts
 /// is one key.
 pub(crate) fn split_path(path: &str) -> impl Iterator<Item = &str> {
-    let is_one_key = path.split('.').any(str::is_empty) || path.split('.').nth(MAX_DEPTH).is_some();
+    let is_one_key = path.split('.').enumerate().any(|(at, part)| part.is_empty() || at == MAX_DEPTH);
     let parts = if is_one_key { None } else { Some(path.split('.')) };
     parts.into_iter().flatten().chain(is_one_key.then_some(path))
 }
@@ -31,7 +31,7 @@ pub(crate) fn unflatten(leaves: impl IntoIterator<Item = (String, Option<Vec<Str
         match name {
             Some(name) => {
                 names.add(&name);
-                insert(&mut root, &name, false, value);
+                insert(&mut root, &name.iter().map(String::as_str).collect::<Vec<_>>(), false, value);
             }
             None if path.is_empty() => {}
             None => unnamed.push((path, value)),
@@ -66,54 +66,58 @@ impl Names {
     }
 
     /// The keys of a leaf without a name.
-    fn keys_of(&self, path: &str) -> Vec<String> {
+    fn keys_of<'a>(&'a self, path: &'a str) -> Vec<&'a str> {
         let mut dot_positions = path.rmatch_indices('.').map(|(at, _)| at).filter(|_| !self.maps.is_empty());
         let known = dot_positions.find_map(|at| Some((at, self.maps.get(&path[..at])?)));
-        let (mut keys, rest) = known.map_or((Vec::new(), path), |(at, keys)| (keys.clone(), &path[at + 1..]));
+        let (above, rest) = known.map_or((&[][..], path), |(at, keys)| (keys, &path[at + 1..]));
+        let mut keys: Vec<_> = above.iter().map(String::as_str).collect();
         let first_dot = rest.find('.').map(|at| path.len() - rest.len() + at);
         if first_dot.is_some_and(|at| self.dotted_key_starts.contains(&path[..at])) {
-            keys.push(rest.to_owned());
+            keys.push(rest);
         } else {
-            keys.extend(split_path(rest).map(str::to_owned));
+            keys.extend(split_path(rest));
         }
         keys
     }
 }
 
-fn insert(map: &mut RawMap, keys: &[String], is_from_dotted_key: bool, value: RawValue) {
-    let Some((key, rest)) = keys.split_first() else { return };
+fn insert(map: &mut RawMap, keys: &[&str], is_from_dotted_key: bool, value: RawValue) {
+    let Some((&key, rest)) = keys.split_first() else { return };
     let is_null_or_empty = |value: &RawValue| match value {
         RawValue::Scalar { value, .. } => value.is_null(),
         RawValue::Map(map) => map.entries.is_empty(),
         RawValue::List(_) | RawValue::EnvVariable { .. } => false,
     };
     if !rest.is_empty() {
-        let new = || RawValue::Map(RawMap { is_from_dotted_key, ..RawMap::default() });
-        let slot = map.entries.entry(key.clone()).or_insert_with(new);
-        if is_null_or_empty(slot) && !matches!(slot, RawValue::Map(_)) {
-            *slot = new();
-        }
-        return match slot {
-            RawValue::Map(below) => {
+        match map.entries.get_mut(key) {
+            Some(RawValue::Map(below)) => {
                 below.is_from_dotted_key &= is_from_dotted_key;
                 insert(below, rest, is_from_dotted_key, value);
             }
-            _ => drop(map.entries.insert(keys.join("."), value)),
-        };
+            Some(other) if !is_null_or_empty(other) => drop(map.entries.insert(keys.join("."), value)),
+            _ => {
+                let mut below = RawMap { is_from_dotted_key, ..RawMap::default() };
+                insert(&mut below, rest, is_from_dotted_key, value);
+                map.entries.insert(key.to_owned(), RawValue::Map(below));
+            }
+        }
+        return;
     }
     match (map.entries.get_mut(key), value) {
         (Some(RawValue::Map(below)), RawValue::Map(more)) => {
             for (key, value) in more.entries {
-                below.entries.entry(key).or_insert(value);
+                if !below.entries.contains_key(&key) {
+                    below.entries.insert(key, value);
+                }
             }
         }
         (Some(RawValue::Map(below)), value) if !below.entries.is_empty() => {
             if !is_null_or_empty(&value) {
                 let below = std::mem::take(&mut below.entries);
-                map.entries.insert(key.clone(), value);
+                map.entries.insert(key.to_owned(), value);
                 map.entries.extend(below.into_iter().map(|(name, value)| (format!("{key}.{name}"), value)));
             }
         }
-        (_, value) => drop(map.entries.insert(key.clone(), value)),
+        (_, value) => drop(map.entries.insert(key.to_owned(), value)),
     }
 }

@@ -7,7 +7,7 @@ use super::merge::merge;
 use super::setup::Settings;
 use crate::base::error::{Error, ErrorKind, Result};
 use crate::config::declared_names::Names;
-use crate::config::flatten::check_depth;
+use crate::config::flatten::check_raw_depth;
 use crate::config::patch::{Replacement, check_path};
 use crate::config::path::{Node, Path, value_at};
 use crate::config::raw_value::{RawMap, RawValue};
@@ -83,14 +83,16 @@ impl Assignment {
         match own_value {
             Some(value) => {
                 // The base may lack the list, which the program has from another layer.
-                RawMap::from(active).check_brackets(&path, names).map_err(invalid)?;
+                if path.0.iter().any(|step| step.name.contains('[')) {
+                    RawMap::from(active).check_brackets(&path, names).map_err(invalid)?;
+                }
                 after.insert(&path, value, names).map_err(invalid)?;
             }
             None if after.remove(&path, names).is_some() || !parts.is_empty() => {}
             None if path.find(active, names).is_some() => after = (*before).clone(),
             None => return Err(Error::new(ErrorKind::NotFound, op).with_detail(format!("there is no setting {path}"))),
         }
-        check_depth(op, &after.to_plain_map())?;
+        check_raw_depth(op, &after)?;
         Ok(Replacement { op, path, before, revision, after, message: self.message.clone() })
     }
 

@@ -23,7 +23,7 @@ use crate::config::value::{Map, Value};
 
 /// The layers as they are when a program writes.
 pub(super) struct CurrentLayers {
-    pub(super) base: Option<Map>,
+    pub(super) base: Option<Arc<RawMap>>,
     /// An earlier or the same document of the base, if the program has refused it.
     pub(super) refused_base: Option<Map>,
     /// The merged layers above the base.
@@ -46,14 +46,20 @@ pub(super) fn infer_edit<V>(
 ) -> Result<Edit> {
     let Written { document, in_other_variants, may_lack_fields } = written;
     let (wanted, names, index) = (document.nested(), &settings.names, &KeyIndex::new());
-    let (mut changes, stored) = (difference(&snapshot.document, wanted), base.clone().unwrap_or_default());
+    let mut changes = difference(&snapshot.document, wanted);
+    let last_read_entries = snapshot.base.as_ref().map(|base| base.entries.clone());
     let last_read_document = snapshot.base.as_ref().map(|base| Arc::new(base.to_plain_map()));
+    let base = base.map(|base| match &last_read_document {
+        Some(last_read) if last_read_entries.as_ref() == Some(&base.entries) => Arc::clone(last_read),
+        _ => Arc::new(base.to_plain_map()),
+    });
+    let stored = base.clone().unwrap_or_default();
     // An equal value that no layer sets was a default of the former variant.
     let mut unchanged = equal_leaves(&snapshot.document, wanted, in_other_variants);
     let set_by = || [&upper].into_iter().chain(last_read_document.as_deref());
     unchanged.retain(|leaf| set_by().all(|layer| find(layer, &leaf.change.path, names).is_none()));
     changes.extend(unchanged.iter().map(|leaf| leaf.change.clone()));
-    check_no_long_integers(&document.raw(), &changes)?;
+    document.written().map_or(Ok(()), |written| check_no_long_integers(written, &changes))?;
     let secrets_check = former_values.check_secrets(settings, &snapshot.document, &changes, &upper, &stored);
     let is_empty = |value: &Value| *value == Value::Null || value.as_map().is_some_and(Map::is_empty);
     let removes = |change: &Change| change.value.as_ref().is_none_or(is_empty);
@@ -99,6 +105,7 @@ pub(super) fn infer_edit<V>(
     let edit = Edit {
         leaves: changed,
         last_read_document,
+        last_read_entries,
         refused_document: refused_base.filter(|_| !is_update),
         whole_document,
         overriding_layers: upper,
@@ -107,7 +114,7 @@ pub(super) fn infer_edit<V>(
         names: names.clone(),
     };
     // The errors of the checks of lists say more.
-    secrets_check.map_err(|secret| edit.changes(base.as_ref()).err().unwrap_or(secret))?;
+    secrets_check.map_err(|secret| edit.changes(base.as_deref()).err().unwrap_or(secret))?;
     Ok(edit)
 }
 

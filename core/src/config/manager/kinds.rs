@@ -6,7 +6,7 @@ use super::merge::with_key_spelling_of;
 use crate::config::de::Node;
 use crate::config::declared_names::Names;
 use crate::config::path::{KeyIndex, Path, PathList};
-use crate::config::raw_value::{RawMap, RawValue, default_for_any_item};
+use crate::config::raw_value::{Entries, RawMap, RawValue, default_for_any_item};
 use crate::config::value::{Map, Value};
 use crate::config::value_kind::ValueKind;
 
@@ -88,9 +88,14 @@ impl Mismatches {
 /// With `strict`, numbers become integers or floats as their default is, and keys get the spelling of the defaults.
 pub(super) fn convert_to_default_kinds<'a>(map: &mut RawMap, defaults: &'a Map, strict: bool, index: &KeyIndex<'a>) {
     for (field, key) in map.keys_for_fields(defaults, index) {
-        if let Some(mut value) = map.entries.remove(&key) {
-            convert_value(&mut value, &defaults[field], strict, index);
-            map.entries.insert(if strict { field.clone() } else { key }, value);
+        if let Some(value) = map.entries.get_mut(&key) {
+            convert_value(value, &defaults[field], strict, index);
+        }
+        if strict
+            && key != *field
+            && let Some(value) = map.entries.remove(&key)
+        {
+            map.entries.insert(field.clone(), value);
         }
     }
 }
@@ -140,6 +145,15 @@ pub(super) fn has_field(defaults: &Map, path: &[String]) -> bool {
     defaults.get(key).is_some_and(|default| default.as_map().is_none_or(|below| has_field(below, rest)))
 }
 
+/// Whether each name of an ordinary document is spelled exactly as in `fields`. Does not look into lists.
+pub(super) fn has_only_fields(values: &Entries, fields: &Map) -> bool {
+    let is_field = |(key, value): (&String, &RawValue)| match (value, fields.get(key)) {
+        (RawValue::Map(map), Some(Value::Map(fields))) => has_only_fields(&map.entries, fields),
+        (_, field) => field.is_some(),
+    };
+    values.is_ordinary() && !fields.keys().any(|key| key.contains('.')) && values.iter().all(is_field)
+}
+
 /// The paths of the values for which `fields` has no field. Null values are skipped.
 pub(super) fn paths_without_field(values: &RawMap, fields: &Map) -> Vec<String> {
     let mut paths = PathList::default();
@@ -156,7 +170,8 @@ fn add_paths_without_field(values: &RawMap, fields: &Map, paths: &mut PathList) 
             (RawValue::List(items), Some(Value::List(item_fields))) if items.len() == item_fields.len() => {
                 for (index, pair) in items.iter().zip(item_fields).enumerate() {
                     if let (RawValue::Map(item), Value::Map(fields)) = pair {
-                        let item = with_key_spelling_of(item, &fields.into(), &Names::all_fields());
+                        let respell = || with_key_spelling_of(item, &fields.into(), &Names::all_fields());
+                        let item = if has_only_fields(&item.entries, fields) { item.clone() } else { respell() };
                         paths.below(&index.to_string(), |paths| add_paths_without_field(&item, fields, paths));
                     }
                 }

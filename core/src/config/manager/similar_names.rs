@@ -38,14 +38,20 @@ pub(super) fn warnings(merged: &RawMap, stack: impl FnOnce() -> Stack) -> Vec<St
 
 /// Calls `found` with the paths of two entries of one map that differ in `_` and `-`, but not in letters or numbers.
 fn for_each_pair<'a>(entries: &'a Entries, keys: &mut Vec<&'a str>, found: &mut impl FnMut([Vec<&'a str>; 2])) {
+    if entries.is_ordinary() {
+        return;
+    }
     let mut spellings = BTreeMap::<_, Vec<&str>>::new();
     for (key, value) in entries {
-        let numbers: Vec<_> = key.split(|c: char| !c.is_ascii_digit()).filter(|digits| !digits.is_empty()).collect();
-        let similar = spellings.entry((normalize_name(key), numbers)).or_default();
-        for other in similar.iter().take(MAX_SPELLINGS).filter(|other| !Matching::Case.same(key, other)) {
-            found([*other, key].map(|name| [&keys[..], &[name]].concat()));
+        if !entries.has_simple_keys() {
+            let numbers: Vec<_> =
+                key.split(|c: char| !c.is_ascii_digit()).filter(|digits| !digits.is_empty()).collect();
+            let similar = spellings.entry((normalize_name(key), numbers)).or_default();
+            for other in similar.iter().take(MAX_SPELLINGS).filter(|other| !Matching::Case.same(key, other)) {
+                found([*other, key].map(|name| [&keys[..], &[name]].concat()));
+            }
+            similar.push(key);
         }
-        similar.push(key);
         if let Some(below) = value.entries() {
             keys.push(key);
             for_each_pair(below, keys, found);

@@ -19,6 +19,9 @@ pub(super) type Pair = [Vec<String>; 2];
 
 /// `fields` is a document with the names that the program knows.
 pub(super) fn pairs(file: &RawMap, fields: &Map, names: &Names) -> Vec<Pair> {
+    if file.entries.is_ordinary() {
+        return Vec::new();
+    }
     let mut search = Search { fields, index: KeyIndex::new(), names, pairs: Vec::new() };
     search.in_map(entries_below(&[], &file.entries).collect(), &[]);
     search.pairs
@@ -101,6 +104,11 @@ impl Search<'_> {
     }
 
     fn in_entries_of_one_name<'e>(&mut self, entries: Vec<Entry<'e>>, above: &[&'e str]) {
+        if let [Entry { rest: None, value, .. }] = entries[..]
+            && value.is_ordinary()
+        {
+            return;
+        }
         let pair_at = |(at, entry): (usize, &Entry<'e>)| {
             let other = entries[..at].iter().take(MAX_SPELLINGS).find(|other| other.competes_with(entry))?;
             Some([other, entry].map(|entry| entry.keys.iter().map(ToString::to_string).collect()))

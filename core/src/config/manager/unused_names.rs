@@ -4,11 +4,12 @@ use std::cell::LazyCell;
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::fields::Kind;
-use super::kinds::paths_without_field;
+use super::kinds::{has_only_fields, paths_without_field};
 use super::merge::with_key_spelling_of;
 use super::setup::Settings;
 use super::similar_names::MAX_WARNINGS;
 use crate::config::declared_names::Names;
+use crate::config::key_map::KeyMap;
 use crate::config::letter_case::{Matching, normalize_name};
 use crate::config::path::{KeyIndex, Node, Path, value_at};
 use crate::config::raw_value::{Entries, RawMap, RawValue};
@@ -38,7 +39,11 @@ pub(super) struct Slip {
 impl<'a> UnusedNames<'a> {
     /// `fields` is a document with the names that the program knows.
     pub(super) fn of(document: &RawMap, fields: &'a Map, settings: &'a Settings) -> Self {
-        Self { document: with_key_spelling_of(document, &fields.into(), &settings.names), fields, settings }
+        let document = match has_only_fields(&document.entries, fields) {
+            true => RawMap { entries: document.entries.clone(), ..RawMap::default() },
+            false => with_key_spelling_of(document, &fields.into(), &settings.names),
+        };
+        Self { document, fields, settings }
     }
 
     /// The keys of the topmost names that no field takes.
@@ -159,7 +164,7 @@ impl<'a> Sections<'a> {
     }
 }
 
-fn entries_at<'a, N: Node>(root: &'a BTreeMap<String, N>, keys: &[String]) -> Option<&'a BTreeMap<String, N>> {
+fn entries_at<'a, N: Node<Map = M> + 'a, M: KeyMap<Value = N>>(root: &'a M, keys: &[String]) -> Option<&'a M> {
     if keys.is_empty() { Some(root) } else { value_at(root, keys)?.entries() }
 }
 

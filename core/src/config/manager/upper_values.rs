@@ -129,6 +129,9 @@ fn leaves(map: &Map) -> Vec<(Vec<String>, &Value)> {
 
 /// The leaves of `map` whose path `other` has too, in any spelling. A lookup would search all of `other` for each.
 fn leaves_also_in<'a>(map: &'a Map, other: &Map) -> Vec<(Vec<String>, &'a Value)> {
+    if other.is_empty() {
+        return Vec::new();
+    }
     let paths: BTreeSet<_> = leaves(other).into_iter().map(|(path, _)| normalize_name(&path.join("."))).collect();
     leaves(map).into_iter().filter(|(path, _)| paths.contains(&normalize_name(&path.join(".")))).collect()
 }

@@ -4,6 +4,7 @@ use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
 
+use crate::config::key_map::KeyMap;
 use crate::config::letter_case::{Matching, normalize_name};
 use crate::config::value::Value;
 
@@ -20,15 +21,15 @@ impl<'a, N> KeyIndex<'a, N> {
     }
 
     /// As [`resolve_key`](crate::config::letter_case::resolve_key).
-    pub(crate) fn resolve(&self, name: &str, map: &'a BTreeMap<String, N>) -> Option<(&'a String, &'a N)> {
-        map.get_key_value(name).or_else(|| self.spellings(name, map).next())
+    pub(crate) fn resolve(&self, name: &str, map: &'a impl KeyMap<Value = N>) -> Option<(&'a String, &'a N)> {
+        map.pair(name).or_else(|| self.spellings(name, map).next())
     }
 
     /// The entries whose key differs from `name` at most in case, `_` and `-`, in the order of the map.
     pub(crate) fn spellings(
         &self,
         name: &str,
-        map: &'a BTreeMap<String, N>,
+        map: &'a impl KeyMap<Value = N>,
     ) -> impl Iterator<Item = (&'a String, &'a N)> {
         self.candidates(map, [name].into_iter()).into_iter().filter(move |(key, _)| Matching::Loose.same(key, name))
     }
@@ -36,21 +37,24 @@ impl<'a, N> KeyIndex<'a, N> {
     /// At least the entries whose key consists of the first of these names, in the order of the map.
     pub(super) fn candidates<'n>(
         &self,
-        map: &'a BTreeMap<String, N>,
+        map: &'a impl KeyMap<Value = N>,
         names: impl Iterator<Item = &'n str>,
     ) -> Vec<(&'a String, &'a N)> {
         let mut maps = self.0.borrow_mut();
-        let spellings = match maps.entry(std::ptr::from_ref(map).addr()) {
-            Entry::Occupied(searched) => searched.into_mut().get_or_insert_with(|| spellings_of(map)),
-            Entry::Vacant(first) => {
-                first.insert(None);
-                return map.iter().collect();
-            }
-        };
         let (mut found, mut joined) = (Vec::new(), String::new());
         for name in names {
             joined += &normalize_name(name);
-            found.extend(spellings.get(&joined).into_iter().flatten().copied());
+            match map.spellings(&joined).ok_or_else(|| maps.entry(std::ptr::from_ref(map).addr())) {
+                Ok(own) => found.extend(own),
+                Err(Entry::Occupied(searched)) => {
+                    let spellings = searched.into_mut().get_or_insert_with(|| spellings_of(map));
+                    found.extend(spellings.get(&joined).into_iter().flatten().copied());
+                }
+                Err(Entry::Vacant(first)) => {
+                    first.insert(None);
+                    return map.pairs_from("").collect();
+                }
+            }
             joined += ".";
         }
         found.sort_unstable_by_key(|(key, _)| *key);
@@ -58,8 +62,8 @@ impl<'a, N> KeyIndex<'a, N> {
     }
 }
 
-fn spellings_of<N>(map: &BTreeMap<String, N>) -> Spellings<'_, N> {
+fn spellings_of<N>(map: &impl KeyMap<Value = N>) -> Spellings<'_, N> {
     let mut spellings = Spellings::new();
-    map.iter().for_each(|entry| spellings.entry(normalize_name(entry.0)).or_default().push(entry));
+    map.pairs_from("").for_each(|entry| spellings.entry(normalize_name(entry.0)).or_default().push(entry));
     spellings
 }

@@ -1,8 +1,8 @@
 //! Collects paths for a message or a report while a document is walked.
 
-use super::Path;
+use super::key_in_path;
 
-/// Further paths are left out. Each repeats the names of its parents, and inside lists nothing else limits those.
+/// Further paths are left out. Each repeats the names of its parents, and a message needs only some.
 const MAX_BYTES: usize = 1 << 20;
 
 #[derive(Default)]
@@ -22,7 +22,10 @@ impl PathList {
     pub(crate) fn below(&mut self, key: &str, walk: impl FnOnce(&mut Self)) {
         let length = self.current.len();
         self.current += if length == 0 { "" } else { "." };
-        self.current += &Path::of([key]).to_string();
+        match key.bytes().all(|byte| byte.is_ascii_alphanumeric() || matches!(byte, b'_' | b'-')) && !key.is_empty() {
+            true => self.current += key,
+            false => self.current += &key_in_path(key),
+        }
         walk(self);
         self.current.truncate(length);
     }

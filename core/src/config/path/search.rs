@@ -4,20 +4,24 @@
 //! `a`. Of several matches, one with the same spelling wins, and then the one with the longer first key.
 
 use std::cmp::Reverse;
-use std::collections::BTreeMap;
 
 use super::key_index::KeyIndex;
 use super::{Path, index};
+use crate::config::key_map::KeyMap;
 use crate::config::letter_case::{Matching, NameRule};
 use crate::config::value::{Map, Value};
 
 /// A value of a document, with or without its written form.
 pub(crate) trait Node: Sized {
-    fn entries(&self) -> Option<&BTreeMap<String, Self>>;
+    type Map: KeyMap<Value = Self>;
+
+    fn entries(&self) -> Option<&Self::Map>;
     fn items(&self) -> Option<&[Self]>;
 }
 
 impl Node for Value {
+    type Map = Map;
+
     fn entries(&self) -> Option<&Map> {
         self.as_map()
     }
@@ -28,10 +32,10 @@ impl Node for Value {
 }
 
 /// The value that exactly these keys and indexes lead to.
-pub(crate) fn value_at<'a, N: Node>(root: &'a BTreeMap<String, N>, keys: &[impl AsRef<str>]) -> Option<&'a N> {
+pub(crate) fn value_at<'a, N: Node>(root: &'a impl KeyMap<Value = N>, keys: &[impl AsRef<str>]) -> Option<&'a N> {
     let (first, rest) = keys.split_first()?;
-    rest.iter().try_fold(root.get(first.as_ref())?, |value, key| match value.entries() {
-        Some(entries) => entries.get(key.as_ref()),
+    rest.iter().try_fold(root.pair(first.as_ref())?.1, |value, key| match value.entries() {
+        Some(entries) => Some(entries.pair(key.as_ref())?.1),
         None => value.items()?.get(index(key.as_ref())?),
     })
 }
@@ -51,7 +55,7 @@ type Trail<'a, N> = (Vec<String>, &'a N, usize);
 impl Path {
     /// As [`Path::parse`]. But a text that names a value of `root` only if it is taken literally means that value, such
     /// as a key `a[0]` or `^a\.b$`. Keys of etcd, which watches report, have no escapes.
-    pub(crate) fn parse_for<N: Node>(text: &str, root: &BTreeMap<String, N>, matching: impl NameRule) -> Self {
+    pub(crate) fn parse_for<N: Node>(text: &str, root: &impl KeyMap<Value = N>, matching: impl NameRule) -> Self {
         let parsed = Self::parse(text);
         let is_missing = text.contains(['\\', '"', '[']) && parsed.find(root, matching).is_none();
         let literal = is_missing.then(|| Self::of(text.split('.')));
@@ -61,7 +65,7 @@ impl Path {
     /// The value at a path that a person has written.
     pub(crate) fn get<'a, N: Node>(
         text: &str,
-        root: &'a BTreeMap<String, N>,
+        root: &'a impl KeyMap<Value = N>,
         matching: impl NameRule,
     ) -> Option<&'a N> {
         Self::parse_for(text, root, matching).find(root, matching).map(|(_, value)| value)
@@ -70,7 +74,7 @@ impl Path {
     /// The value at this path, and the keys that it has in `root`.
     pub(crate) fn find<'a, N: Node>(
         &self,
-        root: &'a BTreeMap<String, N>,
+        root: &'a impl KeyMap<Value = N>,
         matching: impl NameRule,
     ) -> Option<(Vec<String>, &'a N)> {
         self.find_with(root, matching, &KeyIndex::new())
@@ -79,7 +83,7 @@ impl Path {
     /// As [`Path::find`], for one of many searches.
     pub(crate) fn find_with<'a, N: Node>(
         &self,
-        root: &'a BTreeMap<String, N>,
+        root: &'a impl KeyMap<Value = N>,
         matching: impl NameRule,
         key_index: &KeyIndex<'a, N>,
     ) -> Option<(Vec<String>, &'a N)> {
@@ -90,7 +94,7 @@ impl Path {
     /// The keys of the deepest value on this path that exists, that value, and the rest of the path.
     pub(crate) fn follow<'a, N: Node>(
         &self,
-        root: &'a BTreeMap<String, N>,
+        root: &'a impl KeyMap<Value = N>,
         matching: impl NameRule,
     ) -> (Vec<String>, Option<&'a N>, Self) {
         self.follow_with(root, matching, &KeyIndex::new())
@@ -99,7 +103,7 @@ impl Path {
     /// As [`Path::follow`], for one of many searches.
     pub(crate) fn follow_with<'a, N: Node>(
         &self,
-        root: &'a BTreeMap<String, N>,
+        root: &'a impl KeyMap<Value = N>,
         matching: impl NameRule,
         key_index: &KeyIndex<'a, N>,
     ) -> (Vec<String>, Option<&'a N>, Self) {
@@ -121,7 +125,7 @@ impl Path {
 }
 
 fn follow_map<'a, N: Node>(
-    map: &'a BTreeMap<String, N>,
+    map: &'a impl KeyMap<Value = N>,
     words: &[Word<'_>],
     key_index: &KeyIndex<'a, N>,
 ) -> Option<Trail<'a, N>> {
@@ -129,9 +133,9 @@ fn follow_map<'a, N: Node>(
     let (mut exact, mut joined) = (Vec::new(), String::new());
     for (count, name) in (1..).zip(names()) {
         joined += name.text;
-        exact.extend(map.get_key_value(&joined).map(|entry| (entry, count)));
+        exact.extend(map.pair(&joined).map(|entry| (entry, count)));
         joined += ".";
-        if !map.range(joined.clone()..).next().is_some_and(|(key, _)| key.starts_with(&joined)) {
+        if !map.pairs_from(&joined).next().is_some_and(|(key, _)| key.starts_with(&joined)) {
             break;
         }
     }

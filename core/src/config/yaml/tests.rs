@@ -322,3 +322,14 @@ fn only_what_cannot_be_seen_is_escaped() {
         r#""\u200B\u202E\u2028\uFEFF""#
     );
 }
+
+proptest! {
+    #![proptest_config(ProptestConfig::with_cases(2000))]
+    #[test]
+    fn a_word_is_read_as_the_parser_reads_it(text in r#"[-0-9a-fxoEyn_./]{1,5}|[0-9_]{18,22}|"[ -~]{0,6}"|null|TRUE"#) {
+        if let Some(word) = read_word(&text) {
+            let parsed = decode::read(&text).unwrap();
+            prop_assert_eq!((word, parsed.warnings), (parsed.value, Vec::new()));
+        }
+    }
+}

@@ -1,5 +1,8 @@
 //! Converts the values of a document from and to Python objects.
 
+use std::collections::HashMap;
+use std::collections::hash_map::Entry;
+
 use gocore_etcd_core::bridge::invalid;
 use gocore_etcd_core::config::engine::{RawMap, RawValue};
 use gocore_etcd_core::config::{Map, Value};
@@ -148,31 +151,66 @@ pub(super) fn to_py(py: Python<'_>, value: &Value) -> PyResult<Py<PyAny>> {
     }
 }
 
-/// Converts a value to a plain object, or to one that also records how it was written.
-fn raw_to_py(py: Python<'_>, value: &RawValue) -> PyResult<Py<PyAny>> {
-    static RAW_SCALAR: PackageItem = PackageItem::new(RAW_VALUE_MODULE, "RawScalar");
-    static VARIABLE: PackageItem = PackageItem::new(RAW_VALUE_MODULE, "Variable");
-    match value {
-        RawValue::Scalar { value, text: None } => to_py(py, value),
-        RawValue::Scalar { value, text: Some(text) } => {
-            RAW_SCALAR.get(py)?.call1((to_py(py, value)?, text))?.into_py_any(py)
-        }
-        RawValue::List(items) => {
-            let items = items.iter().map(|item| raw_to_py(py, item)).collect::<PyResult<Vec<_>>>()?;
-            PyList::new(py, items)?.into_py_any(py)
-        }
-        RawValue::Map(map) => raw_map_to_py(py, map),
-        RawValue::EnvVariable { text, parsed } => {
-            VARIABLE.get(py)?.call1((text, raw_to_py(py, parsed)?))?.into_py_any(py)
-        }
-    }
+/// Converts values that have a written form. Equal keys and equal scalars with a text become one object each: the maps
+/// of a large document mostly have the same fields.
+pub(super) struct RawConverter<'a, 'py> {
+    py: Python<'py>,
+    /// Whether the result has the types of `raw_value.py`, instead of plain values.
+    keeps_text: bool,
+    keys: HashMap<&'a str, Bound<'py, PyString>>,
+    /// By their text.
+    scalars: HashMap<&'a str, Bound<'py, PyAny>>,
 }
 
-pub(super) fn raw_map_to_py(py: Python<'_>, map: &RawMap) -> PyResult<Py<PyAny>> {
-    static RAW_MAP: PackageItem = PackageItem::new(RAW_VALUE_MODULE, "RawMap");
-    let entries = PyDict::new(py);
-    for (key, value) in &map.entries {
-        entries.set_item(key, raw_to_py(py, value)?)?;
+impl<'a, 'py> RawConverter<'a, 'py> {
+    /// Longer maps have data as their keys.
+    const MAX_FIELDS: usize = 64;
+
+    pub(super) fn plain(py: Python<'py>) -> Self {
+        Self { py, keeps_text: false, keys: HashMap::new(), scalars: HashMap::new() }
     }
-    RAW_MAP.get(py)?.call1((entries, map.is_from_dotted_key, map.is_overridden_by_null))?.into_py_any(py)
+
+    pub(super) fn with_text(py: Python<'py>) -> Self {
+        Self { keeps_text: true, ..Self::plain(py) }
+    }
+
+    pub(super) fn value(&mut self, value: &'a RawValue) -> PyResult<Bound<'py, PyAny>> {
+        static RAW_SCALAR: PackageItem = PackageItem::new(RAW_VALUE_MODULE, "RawScalar");
+        static VARIABLE: PackageItem = PackageItem::new(RAW_VALUE_MODULE, "Variable");
+        let py = self.py;
+        match value {
+            RawValue::Scalar { value, text: Some(text) } if self.keeps_text => match self.scalars.entry(text) {
+                Entry::Occupied(known) => Ok(known.get().clone()),
+                Entry::Vacant(new) => Ok(new.insert(RAW_SCALAR.get(py)?.call1((to_py(py, value)?, text))?).clone()),
+            },
+            RawValue::Scalar { value, .. } => Ok(to_py(py, value)?.into_bound(py)),
+            RawValue::List(items) => {
+                let items = items.iter().map(|item| self.value(item)).collect::<PyResult<Vec<_>>>()?;
+                Ok(PyList::new(py, items)?.into_any())
+            }
+            RawValue::Map(map) if self.keeps_text => self.raw_map(map),
+            RawValue::Map(map) if !map.is_overridden_by_null => Ok(self.dict(map)?.into_any()),
+            RawValue::EnvVariable { text, parsed } if self.keeps_text => {
+                VARIABLE.get(py)?.call1((text, self.value(parsed)?))
+            }
+            other => Ok(to_py(py, &other.value())?.into_bound(py)),
+        }
+    }
+
+    pub(super) fn dict(&mut self, map: &'a RawMap) -> PyResult<Bound<'py, PyDict>> {
+        let (py, dict) = (self.py, PyDict::new(self.py));
+        for (key, value) in &map.entries {
+            let value = self.value(value)?;
+            match map.entries.len() <= Self::MAX_FIELDS {
+                true => dict.set_item(&*self.keys.entry(key).or_insert_with(|| PyString::new(py, key)), value)?,
+                false => dict.set_item(key, value)?,
+            }
+        }
+        Ok(dict)
+    }
+
+    pub(super) fn raw_map(&mut self, map: &'a RawMap) -> PyResult<Bound<'py, PyAny>> {
+        static RAW_MAP: PackageItem = PackageItem::new(RAW_VALUE_MODULE, "RawMap");
+        RAW_MAP.get(self.py)?.call1((self.dict(map)?, map.is_from_dotted_key, map.is_overridden_by_null))
+    }
 }

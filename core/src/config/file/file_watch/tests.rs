@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use super::*;
 use crate::config::source::Source;
+use crate::config::value::Map;
 use crate::config::value::Value;
 
 fn watch() -> FileWatch {

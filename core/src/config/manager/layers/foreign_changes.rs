@@ -65,7 +65,7 @@ impl ForeignChanges {
             Trigger::Write { paths, only_changes } => {
                 let derived = only_changes.iter().flat_map(|before| changed_paths(before, accepted));
                 for own in paths.iter().cloned().chain(derived) {
-                    let is_current = |path: &&Vec<String>| value_at(&active, path) == value_at(accepted, path);
+                    let is_current = |path: &&Vec<String>| value_at(&*active, path) == value_at(accepted, path);
                     for path in self.at_or_below(&own).filter(is_current).cloned().collect::<Vec<_>>() {
                         self.paths.remove(&path);
                     }

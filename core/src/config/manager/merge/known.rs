@@ -11,27 +11,39 @@ use crate::config::raw_value::{RawMap, RawValue};
 
 pub(super) struct Known<'a> {
     pub(super) map: &'a RawMap,
-    /// Its keys by their name in lower case.
-    pub(super) in_lower_case: BTreeMap<String, &'a str>,
-    /// The same by their normalized name, without case, `_` and `-`.
-    pub(super) spellings: BTreeMap<String, Vec<&'a str>>,
+    pub(super) has_dotted_keys: bool,
+    in_lower_case: OnceCell<BTreeMap<String, &'a str>>,
+    spellings: OnceCell<BTreeMap<String, Vec<&'a str>>>,
     /// Only needed beside keys with dots.
     index: OnceCell<Index<'a>>,
-    below: BTreeMap<&'a str, (&'a RawMap, OnceCell<Box<Self>>)>,
+    below: OnceCell<BTreeMap<&'a str, OnceCell<Box<Self>>>>,
 }
 
 impl<'a> Known<'a> {
     pub(super) fn of(map: &'a RawMap) -> Self {
         let (in_lower_case, spellings, index, below) = Default::default();
-        let mut known = Self { map, in_lower_case, spellings, index, below };
-        for (key, value) in &map.entries {
-            known.in_lower_case.entry(lower(key)).or_insert(key);
-            known.spellings.entry(normalize_name(key)).or_default().push(key);
-            if let RawValue::Map(below) = value {
-                known.below.insert(key, (below, OnceCell::new()));
+        let has_dotted_keys = !map.entries.has_simple_keys() && map.entries.keys().any(|key| key.contains('.'));
+        Self { map, has_dotted_keys, in_lower_case, spellings, index, below }
+    }
+
+    /// Its keys by their name in lower case; of several, the first.
+    pub(super) fn in_lower_case(&self) -> &BTreeMap<String, &'a str> {
+        self.in_lower_case.get_or_init(|| {
+            let mut keys = BTreeMap::new();
+            for key in self.map.entries.keys() {
+                keys.entry(lower(key)).or_insert(key.as_str());
             }
-        }
-        known
+            keys
+        })
+    }
+
+    /// Its keys by their normalized name, without case, `_` and `-`.
+    pub(super) fn spellings(&self) -> &BTreeMap<String, Vec<&'a str>> {
+        self.spellings.get_or_init(|| {
+            let mut keys = BTreeMap::<_, Vec<_>>::new();
+            self.map.entries.keys().for_each(|key| keys.entry(normalize_name(key)).or_default().push(key.as_str()));
+            keys
+        })
     }
 
     pub(super) fn index(&self) -> &Index<'a> {
@@ -40,7 +52,9 @@ impl<'a> Known<'a> {
 
     /// The map that has exactly this key.
     pub(super) fn below(&self, key: &str) -> Option<&Self> {
-        let (map, known) = self.below.get(key)?;
+        let RawValue::Map(map) = self.map.entries.get(key)? else { return None };
+        let cells = || self.map.entries.keys().map(|key| (key.as_str(), OnceCell::new())).collect();
+        let known = self.below.get_or_init(cells).get(key)?;
         Some(known.get_or_init(|| Box::new(Self::of(map))))
     }
 }

@@ -28,7 +28,7 @@ impl Level<'_, '_> {
             let name = format!("{key}.{rest}");
             value.entries().is_none() && out.entries.contains_key(&name) && !lower.contains_key(&name)
         };
-        let mut longer = dotted_under(&self.known.spellings, normalize_name(key)).flatten();
+        let mut longer = dotted_under(self.known.spellings(), normalize_name(key)).flatten();
         !map.is_from_dotted_key
             && map.entries.iter().any(is_new_entry)
             && longer.all(|name| lower[*name].entries().is_some())
@@ -65,6 +65,9 @@ fn first_refusal<'a>(map: &'a RawMap, keys: &mut Vec<&'a str>) -> Option<String>
         return Some(format!(
             "{path}: this map {why} as that layer does, or give that layer this name with the value {{}}"
         ));
+    }
+    if map.entries.is_ordinary() {
+        return None;
     }
     map.entries.iter().find_map(|(key, value)| match value {
         RawValue::Map(below) if !below.is_overridden_by_null => {

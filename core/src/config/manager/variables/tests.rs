@@ -63,7 +63,7 @@ struct Deep(HashMap<String, Deep>);
 fn path_of(name: &str) -> String {
     let (found, _) = read::<Settings>("app", vec![(name.to_owned(), "1".into())]).unwrap_or_default();
     let (mut keys, mut map) = (Vec::new(), Some(&found.values));
-    while let Some((key, value)) = map.and_then(|map| map.entries.first_key_value()) {
+    while let Some((key, value)) = map.and_then(|map| map.entries.iter().next()) {
         keys.push(key.as_str());
         map = if let RawValue::Map(map) = value { Some(map) } else { None };
     }

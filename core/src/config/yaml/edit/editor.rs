@@ -190,8 +190,9 @@ impl<'a> Editor<'a> {
             // A `<<` replaces the entries above it.
             let mut above =
                 slots.iter().filter(|slot| slot.start < last.start).filter_map(|slot| slot.map_key.as_ref());
-            let differs =
-                |name| new.get(name).zip(old.get(name)).is_none_or(|(new, old)| !new.has_same_value_and_text(old));
+            let differs = |name: &String| {
+                new.get(name).zip(old.get(name)).is_none_or(|(new, old)| !new.has_same_value_and_text(old))
+            };
             if loses_inherited || !added.is_empty() || above.any(differs) {
                 self.overridden_merges.extend(merges.map(|slot| (slot.start, slot.end)));
             }

@@ -1,0 +1,107 @@
+//! The memory of a configuration follows its number of values. These tests count what their own thread allocates.
+
+use std::alloc::{GlobalAlloc, Layout, System};
+use std::cell::Cell;
+
+use futures_util::future::{BoxFuture, FutureExt};
+use gocore_etcd_core::Result;
+use gocore_etcd_core::config::engine::{Engine, Setup, typed_at};
+use gocore_etcd_core::config::{Document, Source};
+
+#[global_allocator]
+static ALLOCATOR: Counting = Counting;
+
+struct Counting;
+
+thread_local! {
+    static ALLOCATED: Cell<usize> = const { Cell::new(0) };
+    static FREED: Cell<usize> = const { Cell::new(0) };
+}
+
+// SAFETY: the system's allocator does the work. The counters need no allocation and have no destructor.
+unsafe impl GlobalAlloc for Counting {
+    unsafe fn alloc(&self, layout: Layout) -> *mut u8 {
+        ALLOCATED.set(ALLOCATED.get() + layout.size());
+        // SAFETY: the caller keeps the contract of this method.
+        unsafe { System.alloc(layout) }
+    }
+
+    unsafe fn dealloc(&self, block: *mut u8, layout: Layout) {
+        FREED.set(FREED.get() + layout.size());
+        // SAFETY: the caller keeps the contract of this method.
+        unsafe { System.dealloc(block, layout) }
+    }
+}
+
+struct Bytes {
+    allocated: usize,
+    /// Those that were not freed again, while the result lives.
+    kept: usize,
+}
+
+async fn bytes_of<T>(work: impl Future<Output = T>) -> Bytes {
+    let before = (ALLOCATED.get(), FREED.get());
+    let _result = work.await;
+    let allocated = ALLOCATED.get() - before.0;
+    Bytes { allocated, kept: allocated.saturating_sub(FREED.get() - before.1) }
+}
+
+struct InMemory(Document);
+
+impl Source for InMemory {
+    fn name(&self) -> &str {
+        "memory"
+    }
+
+    fn load(&self) -> BoxFuture<'_, Result<Document>> {
+        async { Ok(self.0.clone()) }.boxed()
+    }
+}
+
+fn document(yaml: &str) -> Document {
+    Document::from_yaml(yaml).expect("YAML")
+}
+
+fn tenants(count: usize) -> Document {
+    document(&format!("tenants:\n{}", (0..count).map(|n| format!("  t{n}: {{max_conns: {n}}}\n")).collect::<String>()))
+}
+
+#[tokio::test]
+async fn a_small_map_takes_a_few_hundred_bytes() {
+    let kept = bytes_of(async { tenants(5000) }).await.kept;
+    assert!(kept < 5000 * 400, "{kept}");
+}
+
+#[tokio::test]
+async fn the_aliases_of_a_map_share_it() {
+    let yaml = format!("a: &a {}1{}\nb: [{}]", "{a: ".repeat(30), "}".repeat(30), "*a, ".repeat(1000));
+    let kept = bytes_of(async { document(&yaml) }).await.kept;
+    assert!(kept < 1000 * 100, "{kept}");
+}
+
+#[tokio::test]
+async fn merging_and_checking_copy_no_map_that_one_layer_has_alone() {
+    let allocated = async |count| {
+        let source = std::sync::Arc::new(InMemory(tenants(count)));
+        let (defaults, overrides) = (document("{port: 1, tenants: {}}"), document("port: 2"));
+        let setup = Setup { source: Some(source), defaults, overrides, ..Setup::default() };
+        let engine = Engine::new(setup, ()).expect("a manager");
+        bytes_of(async { engine.read().await.expect("a candidate") }).await.allocated
+    };
+    let (few, many) = (allocated(50).await, allocated(5000).await);
+    assert!(many < 2 * few, "{few}, {many}");
+}
+
+#[tokio::test]
+async fn a_getter_allocates_no_more_for_a_miss_in_a_large_map() {
+    let allocated = async |count| {
+        let document = tenants(count);
+        let look_up = async || {
+            assert!(typed_at::<u16>(&document, "tenants.nobody.max_conns").is_err());
+            assert_eq!(typed_at::<u16>(&document, "Tenants.T7.MAX_CONNS").ok(), Some(7));
+        };
+        look_up().await;
+        bytes_of(look_up()).await.allocated
+    };
+    assert_eq!(allocated(50).await, allocated(5000).await);
+}
