@@ -23,8 +23,6 @@ class ConfigChange:
     changed: tuple[str, ...]
     """The lower-case dotted paths of all values that were added, changed or removed, sorted.
 
-    Each repeats the names of its parents, so together they can be much larger than the file.
-
     For the first document, the paths of all its values. Empty if a document was saved again without a change.
     """
 
