@@ -28,7 +28,7 @@ impl<'de> Fields<'de> {
         if !entries.keys().all(|key| fields.contains(&key.as_str())) {
             // serde lists aliases as fields. If one of them matches a key exactly, the others must not match similar
             // keys.
-            let exact = fields.iter().filter(|field| entries.contains_key(**field));
+            let exact = fields.iter().filter(|field| entries.contains_key(field));
             let taken: HashSet<String> = exact.map(|field| normalize_name(field)).collect();
             for field in fields {
                 let normalized = normalize_name(field);

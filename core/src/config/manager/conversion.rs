@@ -119,7 +119,7 @@ impl<T> Conversion<T> {
     /// Gives a key the spelling of a missing field. The deserializer does that itself where it knows the fields.
     fn respell(&mut self, error: &Mismatch) -> bool {
         let (Cause::MissingField(name), keys) = (error.cause(), error.keys()) else { return false };
-        let Some(map) = self.merged.map_at_mut(&keys).filter(|map| !map.entries.contains_key(*name)) else {
+        let Some(map) = self.merged.map_at_mut(&keys).filter(|map| !map.entries.contains_key(name)) else {
             return false;
         };
         let Some(key) = resolve_key(name, &map.entries).map(|(key, _)| key.clone()) else { return false };

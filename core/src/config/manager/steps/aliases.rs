@@ -33,7 +33,7 @@ impl<V> Candidate<V> {
             }
             // The other names of the highest layer stay, so that the caller can warn of them.
             ranked.drain(lower..ranked.len() - 1);
-            let values: Vec<_> = ranked.iter().filter_map(|(_, name)| map.entries.remove(*name)).collect();
+            let values: Vec<_> = ranked.iter().filter_map(|(_, name)| map.entries.remove(name)).collect();
             has_changed |= values.len() > 1;
             map.entries.extend(merged_as(&names[0], values).entries);
         }
