@@ -10,7 +10,7 @@ fn any_yaml() -> impl Strategy<Value = String> {
         let entries = prop::collection::btree_map(r"a|b|a|b|A|a\.b", value, 0..3);
         entries.prop_map(|map| format!("{{{}}}", map.iter().map(|(k, v)| format!("{k}: {v}, ")).collect::<String>()))
     };
-    map(r"1\.1|1\.10|~|null|\[1\]".prop_recursive(2, 6, 2, move |inner| map(inner)).boxed())
+    map(r"1\.1|1\.10|~|null|\[1\]".prop_recursive(2, 6, 2, map).boxed())
 }
 
 proptest! {
