@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Self
 
-from gocore_etcd import _config, _native
+from gocore_etcd import _native
 from gocore_etcd._errors import ClosedError, WrongContextError
-from gocore_etcd._internal.shared import dispatch, lifetime, program
+from gocore_etcd._internal.shared import dispatch, lifetime, options, program
 from gocore_etcd._internal.shared.arguments import check_str
 from gocore_etcd._internal.shared.block_exit import OutageWaitTime
 from gocore_etcd._internal.shared.call import Call, unchanged_result
@@ -51,19 +51,19 @@ class ClientBase:
         metric_labels: Mapping[str, str] | None = None,
     ) -> None:
         # Only the types are checked here. The Rust core checks the values, all at once.
-        self._settings = _config.Settings(
-            endpoints=_config.endpoint_list(endpoints),
-            prefix=_config.check_type("prefix", prefix, str, "str"),
-            username=_config.check_type("username", username, str | None, "str"),
-            password=_config.check_type("password", password, str | None, "str"),
-            dial_timeout=_config.timeout_ns("dial_timeout", dial_timeout, longest=24 * 3600),
-            request_timeout=_config.timeout_ns("request_timeout", request_timeout, longest=365 * 24 * 3600),
-            tls=_config.tls_settings(tls),
-            auto_sync_interval=_config.optional_ns("auto_sync_interval", auto_sync_interval),
-            lazy=_config.check_type("lazy", lazy, bool, "bool"),
-            cache_dir=_config.optional_path("cache_dir", cache_dir),
-            password_file=_config.optional_path("password_file", password_file),
-            metric_labels=_config.check_labels(metric_labels),
+        self._settings = options.Settings(
+            endpoints=options.endpoint_list(endpoints),
+            prefix=options.check_type("prefix", prefix, str, "str"),
+            username=options.check_type("username", username, str | None, "str"),
+            password=options.check_type("password", password, str | None, "str"),
+            dial_timeout=options.timeout_ns("dial_timeout", dial_timeout, longest=24 * 3600),
+            request_timeout=options.timeout_ns("request_timeout", request_timeout, longest=365 * 24 * 3600),
+            tls=options.tls_settings(tls),
+            auto_sync_interval=options.optional_ns("auto_sync_interval", auto_sync_interval),
+            lazy=options.check_type("lazy", lazy, bool, "bool"),
+            cache_dir=options.optional_path("cache_dir", cache_dir),
+            password_file=options.optional_path("password_file", password_file),
+            metric_labels=options.check_labels(metric_labels),
         )
         self._kept_keys = KeptKeys()
         self._time_waited_in_outage = OutageWaitTime()
@@ -117,7 +117,7 @@ class ClientBase:
             UnauthenticatedError: the client has no user.
 
         """
-        self._native_client("client.set_password").set_password(_config.check_type("password", password, str, "str"))
+        self._native_client("client.set_password").set_password(options.check_type("password", password, str, "str"))
 
     def __repr__(self) -> str:
         state = "closed" if self._closing else "open" if self._handle else "not connected"
