@@ -45,11 +45,11 @@ from ._errors import UnauthenticatedError as UnauthenticatedError
 from ._errors import UnavailableError as UnavailableError
 from ._errors import UnsupportedError as UnsupportedError
 from ._errors import WrongContextError as WrongContextError
-from ._internal.config import serialize  # noqa: F401 - otherwise the native module would import it at its first use
+from ._internal.arguments import Key as Key
+from ._internal.arguments import Value as Value
+from ._internal.config.convert import serialize  # noqa: F401 - or the native module would import it later
 from ._internal.election.calls import Observer as Observer
-from ._internal.shared.arguments import Key as Key
-from ._internal.shared.arguments import Value as Value
-from ._internal.shared.handlers import Subscription as Subscription
+from ._internal.handlers.handlers import Subscription as Subscription
 from ._internal.watch import Change as Change
 from ._internal.watch import WatchUpdate as WatchUpdate
 from ._job import Job as Job

@@ -6,7 +6,7 @@ import enum
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 
-from ._internal.shared.arguments import check_str, check_str_map
+from ._internal.arguments import check_str, check_str_map
 from ._native import descriptor_validate
 
 

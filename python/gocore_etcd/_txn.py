@@ -7,7 +7,7 @@ from dataclasses import dataclass, fields, replace
 from typing import TYPE_CHECKING, Literal, TypeAlias, TypedDict, TypeVar, Union, Unpack
 
 from ._errors import invalid
-from ._internal.shared.arguments import Key, Value, key_bytes, lease_id, value_bytes
+from ._internal.arguments import Key, Value, key_bytes, lease_id, value_bytes
 from ._native import Guard, KeyValue
 
 if TYPE_CHECKING:

@@ -5,9 +5,9 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Self
 
 from ._errors import DeadlineExceededError
-from ._internal.shared import dispatch
-from ._internal.shared.block_exit import BlockExit
-from ._internal.shared.call import run_sync
+from ._internal.client.block_exit import BlockExit
+from ._internal.waiting import dispatch
+from ._internal.waiting.call import run_sync
 from ._time import DEFAULT, Timeout
 from .candidacy import WithCandidacies
 from .cluster import WithCluster

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from ._internal.client import ClientBase
+from ._internal.client.base import ClientBase
 from ._internal.cluster import ClusterBase, raw_call
-from ._internal.shared.call import run_sync
+from ._internal.waiting.call import run_sync
 from ._time import DEFAULT, Timeout
 
 if TYPE_CHECKING:

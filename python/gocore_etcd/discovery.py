@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Self, overload
 
-from ._internal.client import ClientBase
+from ._internal.client.base import ClientBase
 from ._internal.discovery import calls
-from ._internal.shared.call import run_sync
+from ._internal.waiting.call import run_sync
 from ._time import DEFAULT, Seconds, Timeout
 from .watch import Watch, iterate_or_subscribe, subscribe
 
@@ -15,7 +15,7 @@ if TYPE_CHECKING:
     from types import TracebackType
 
     from ._discovery import Instances, ServiceEvent
-    from ._internal.shared.handlers import OnError, Subscription
+    from ._internal.handlers.handlers import OnError, Subscription
     from ._registry import Descriptor
 
 

@@ -5,14 +5,14 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Self
 
 from ._internal.kv.view import KvViewBase
-from ._internal.shared.call import run_sync
+from ._internal.waiting.call import run_sync
 from ._time import DEFAULT, Timeout
 from .watch import subscribe
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-    from ._internal.shared.handlers import Subscription
+    from ._internal.handlers.handlers import Subscription
 
 
 class KvView(KvViewBase):

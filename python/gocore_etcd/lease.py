@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
-from ._internal.client import ClientBase
+from ._internal.client.base import ClientBase
+from ._internal.held.lock_like_sync import Losable
 from ._internal.lease import calls
-from ._internal.shared.call import run_sync
-from ._internal.shared.lock_like_sync import Losable
+from ._internal.waiting.call import run_sync
 from ._time import DEFAULT, Seconds, Timeout
 from .leases import Leases
 

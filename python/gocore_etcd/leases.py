@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from ._internal.lease.by_id import LeasesBase
-from ._internal.shared.call import run_sync
+from ._internal.waiting.call import run_sync
 from ._time import DEFAULT, Seconds, Timeout
 
 if TYPE_CHECKING:

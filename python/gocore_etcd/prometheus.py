@@ -8,7 +8,7 @@ from prometheus_client import registry
 from prometheus_client.parser import text_string_to_metric_families
 
 from gocore_etcd._errors import WrongContextError, invalid
-from gocore_etcd._internal.client import ClientBase
+from gocore_etcd._internal.client.base import ClientBase
 
 if TYPE_CHECKING:
     from collections.abc import Iterable

@@ -4,13 +4,13 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from ._internal.held.releasable_sync import Releasable
 from ._internal.kv.publication import PublicationBase
-from ._internal.shared.call import run_sync
-from ._internal.shared.releasable_sync import Releasable
+from ._internal.waiting.call import run_sync
 from ._time import DEFAULT, Timeout
 
 if TYPE_CHECKING:
-    from ._internal.shared.arguments import Value
+    from ._internal.arguments import Value
 
 
 class Publication(PublicationBase, Releasable):

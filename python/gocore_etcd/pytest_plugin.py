@@ -44,8 +44,8 @@ def _deregister_leftovers(etcd: Etcd) -> None:
     The traceback of a failed test keeps its clients alive. They stay open, because later tests may share them.
     """
     from ._errors import EtcdError  # noqa: PLC0415
-    from ._internal.shared import lifetime  # noqa: PLC0415
-    from ._internal.shared.call import Call, run_sync, unchanged_result  # noqa: PLC0415
+    from ._internal.client import lifetime  # noqa: PLC0415
+    from ._internal.waiting.call import Call, run_sync, unchanged_result  # noqa: PLC0415
     from ._time import USE_DEFAULT_TIMEOUT  # noqa: PLC0415
 
     ports = [endpoint[endpoint.rindex(":") :] for endpoint in etcd.endpoints]

@@ -5,13 +5,13 @@ from __future__ import annotations
 from functools import partial
 from typing import TYPE_CHECKING
 
-from ._internal.client import ClientBase
+from ._internal.client.base import ClientBase
+from ._internal.handlers.handlers import THREAD_RUNNER, is_async
+from ._internal.held.releasable_sync import Releasable
 from ._internal.kv.publication import retain_in_client
 from ._internal.registry import calls
 from ._internal.registry.health_check import HealthCheck
-from ._internal.shared.call import run_sync
-from ._internal.shared.handlers import THREAD_RUNNER, is_async
-from ._internal.shared.releasable_sync import Releasable
+from ._internal.waiting.call import run_sync
 from ._time import DEFAULT, Seconds, Timeout
 
 if TYPE_CHECKING:

@@ -6,10 +6,10 @@ from time import monotonic
 from typing import TYPE_CHECKING, Self, TypeVar
 
 from ._errors import ClosedError
-from ._internal.shared import dispatch
-from ._internal.shared.call import run_sync
-from ._internal.shared.events import NO_EVENT
-from ._internal.shared.handlers import THREAD_RUNNER, Subscription
+from ._internal.handlers.handlers import THREAD_RUNNER, Subscription
+from ._internal.waiting import dispatch
+from ._internal.waiting.call import run_sync
+from ._internal.waiting.events import NO_EVENT
 from ._internal.watch import WatchBase, check_no_on_error
 from ._time import DEFAULT, NANOS_PER_SECOND, Timeout, wait_timeout_ns
 
@@ -17,8 +17,8 @@ if TYPE_CHECKING:
     from collections.abc import Callable
     from types import TracebackType
 
-    from ._internal.shared.events import Events
-    from ._internal.shared.handlers import OnError
+    from ._internal.handlers.handlers import OnError
+    from ._internal.waiting.events import Events
 
 E = TypeVar("E")
 

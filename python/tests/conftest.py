@@ -17,7 +17,7 @@ import pytest
 
 import gocore_etcd
 from gocore_etcd import aio
-from gocore_etcd._internal.shared.handlers import THREAD_RUNNER, Subscription
+from gocore_etcd._internal.handlers.handlers import THREAD_RUNNER, Subscription
 from support.app_settings import ConfigDir, Settings
 from support.async_adapter import LoopThread
 from support.helpers import Proxy, Script

@@ -6,14 +6,14 @@ from typing import TYPE_CHECKING
 
 from gocore_etcd import _native
 from gocore_etcd._cluster import Member, MemberStatus
-from gocore_etcd._internal.shared.arguments import check_str
-from gocore_etcd._internal.shared.call import Call, unchanged_result
-from gocore_etcd._internal.shared.client_part import ClientPart
+from gocore_etcd._internal.arguments import check_str
+from gocore_etcd._internal.client.client_part import ClientPart
+from gocore_etcd._internal.waiting.call import Call, unchanged_result
 from gocore_etcd._time import Timeout, request_timeout_ns
 from gocore_etcd._txn import check_revision
 
 if TYPE_CHECKING:
-    from gocore_etcd._internal.client import ClientBase
+    from gocore_etcd._internal.client.base import ClientBase
     from gocore_etcd._native import _MemberFields, _StatusFields
 
 

@@ -8,7 +8,7 @@ from gocore_etcd._errors import ClosedError
 from gocore_etcd._native import Changes, Connected, Delete, Put, Snapshot
 
 if TYPE_CHECKING:
-    from gocore_etcd._internal.shared.events import Events
+    from gocore_etcd._internal.waiting.events import Events
 
 E = TypeVar("E")
 

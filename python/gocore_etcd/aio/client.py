@@ -8,10 +8,10 @@ from functools import partial
 from typing import TYPE_CHECKING, Any, Self
 
 from gocore_etcd._errors import DeadlineExceededError
-from gocore_etcd._internal.shared import dispatch
-from gocore_etcd._internal.shared.block_exit import BlockExit
-from gocore_etcd._internal.shared.call_async import run_async
-from gocore_etcd._internal.shared.forked_task import let_exit
+from gocore_etcd._internal.client.block_exit import BlockExit
+from gocore_etcd._internal.process.forked_task import let_exit
+from gocore_etcd._internal.waiting import dispatch
+from gocore_etcd._internal.waiting.call_async import run_async
 from gocore_etcd._time import DEFAULT, Timeout
 
 from .candidacy import WithCandidacies

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from gocore_etcd._internal.client import ClientBase
+from gocore_etcd._internal.client.base import ClientBase
 from gocore_etcd._internal.cluster import ClusterBase, raw_call
-from gocore_etcd._internal.shared.call_async import run_async
+from gocore_etcd._internal.waiting.call_async import run_async
 from gocore_etcd._time import DEFAULT, Timeout
 
 if TYPE_CHECKING:

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Self, overload
 
-from gocore_etcd._internal.client import ClientBase
+from gocore_etcd._internal.client.base import ClientBase
 from gocore_etcd._internal.discovery import calls
-from gocore_etcd._internal.shared.call_async import run_async
+from gocore_etcd._internal.waiting.call_async import run_async
 from gocore_etcd._time import DEFAULT, Seconds, Timeout
 
 from .watch import Watch, iterate_or_subscribe, subscribe
@@ -16,7 +16,7 @@ if TYPE_CHECKING:
     from types import TracebackType
 
     from gocore_etcd._discovery import Instances, ServiceEvent
-    from gocore_etcd._internal.shared.handlers import OnError, Subscription
+    from gocore_etcd._internal.handlers.handlers import OnError, Subscription
     from gocore_etcd._registry import Descriptor
 
 

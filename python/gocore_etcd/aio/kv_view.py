@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Self
 
 from gocore_etcd._internal.kv.view import KvViewBase
-from gocore_etcd._internal.shared.call_async import run_async
+from gocore_etcd._internal.waiting.call_async import run_async
 from gocore_etcd._time import DEFAULT, Timeout
 
 from .watch import subscribe
@@ -13,7 +13,7 @@ from .watch import subscribe
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-    from gocore_etcd._internal.shared.handlers import Subscription
+    from gocore_etcd._internal.handlers.handlers import Subscription
 
 
 class KvView(KvViewBase):

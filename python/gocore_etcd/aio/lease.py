@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
-from gocore_etcd._internal.client import ClientBase
+from gocore_etcd._internal.client.base import ClientBase
+from gocore_etcd._internal.held.lock_like_async import AsyncLosable
 from gocore_etcd._internal.lease import calls
-from gocore_etcd._internal.shared.call_async import run_async
-from gocore_etcd._internal.shared.lock_like_async import AsyncLosable
-from gocore_etcd._internal.shared.pending import Pending
+from gocore_etcd._internal.waiting.call_async import run_async
+from gocore_etcd._internal.waiting.pending import Pending
 from gocore_etcd._time import DEFAULT, Seconds, Timeout
 
 from .leases import Leases

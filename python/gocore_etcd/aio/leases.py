@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from gocore_etcd._internal.lease.by_id import LeasesBase
-from gocore_etcd._internal.shared.call_async import run_async
+from gocore_etcd._internal.waiting.call_async import run_async
 from gocore_etcd._time import DEFAULT, Seconds, Timeout
 
 if TYPE_CHECKING:

@@ -4,13 +4,13 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from gocore_etcd._internal.held.releasable_async import AsyncReleasable
 from gocore_etcd._internal.kv.publication import PublicationBase
-from gocore_etcd._internal.shared.call_async import run_async
-from gocore_etcd._internal.shared.releasable_async import AsyncReleasable
+from gocore_etcd._internal.waiting.call_async import run_async
 from gocore_etcd._time import DEFAULT, Timeout
 
 if TYPE_CHECKING:
-    from gocore_etcd._internal.shared.arguments import Value
+    from gocore_etcd._internal.arguments import Value
 
 
 class Publication(PublicationBase, AsyncReleasable):

@@ -5,14 +5,14 @@ from __future__ import annotations
 from functools import partial
 from typing import TYPE_CHECKING
 
-from gocore_etcd._internal.client import ClientBase
+from gocore_etcd._internal.client.base import ClientBase
+from gocore_etcd._internal.handlers.handlers_async import EVENT_LOOP_RUNNER
+from gocore_etcd._internal.held.releasable_async import AsyncReleasable
 from gocore_etcd._internal.kv.publication import retain_in_client
 from gocore_etcd._internal.registry import calls
 from gocore_etcd._internal.registry.health_check_async import HealthCheck
-from gocore_etcd._internal.shared.call_async import run_async
-from gocore_etcd._internal.shared.handlers_async import EVENT_LOOP_RUNNER
-from gocore_etcd._internal.shared.pending import Pending
-from gocore_etcd._internal.shared.releasable_async import AsyncReleasable
+from gocore_etcd._internal.waiting.call_async import run_async
+from gocore_etcd._internal.waiting.pending import Pending
 from gocore_etcd._time import DEFAULT, Seconds, Timeout
 
 if TYPE_CHECKING:

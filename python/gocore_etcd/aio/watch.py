@@ -6,10 +6,10 @@ import asyncio
 from typing import TYPE_CHECKING, Final, Self, TypeVar
 
 from gocore_etcd._errors import ClosedError
-from gocore_etcd._internal.shared.call_async import run_async
-from gocore_etcd._internal.shared.events import NO_EVENT
-from gocore_etcd._internal.shared.handlers import Subscription
-from gocore_etcd._internal.shared.handlers_async import EVENT_LOOP_RUNNER
+from gocore_etcd._internal.handlers.handlers import Subscription
+from gocore_etcd._internal.handlers.handlers_async import EVENT_LOOP_RUNNER
+from gocore_etcd._internal.waiting.call_async import run_async
+from gocore_etcd._internal.waiting.events import NO_EVENT
 from gocore_etcd._internal.watch import WatchBase, check_no_on_error
 from gocore_etcd._time import DEFAULT, NANOS_PER_SECOND, Timeout, wait_timeout_ns
 
@@ -17,8 +17,8 @@ if TYPE_CHECKING:
     from collections.abc import Callable
     from types import TracebackType
 
-    from gocore_etcd._internal.shared.events import Events
-    from gocore_etcd._internal.shared.handlers import OnError
+    from gocore_etcd._internal.handlers.handlers import OnError
+    from gocore_etcd._internal.waiting.events import Events
 
 E = TypeVar("E")
 

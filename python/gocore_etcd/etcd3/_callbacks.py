@@ -11,9 +11,9 @@ from operator import itemgetter
 from typing import TYPE_CHECKING, Any
 
 from gocore_etcd import ClosedError
-from gocore_etcd._internal.shared import dispatch
-from gocore_etcd._internal.shared.failure_text import substitute_traceback
-from gocore_etcd._internal.shared.threads import OneShotEvent, RLock
+from gocore_etcd._internal.process.failure_text import substitute_traceback
+from gocore_etcd._internal.process.threads import OneShotEvent, RLock
+from gocore_etcd._internal.waiting import dispatch
 
 from ._stream import Item, Stream, WatchResponse
 

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING
 
 from gocore_etcd import Client, DeadlineExceededError, ErrorKind, EtcdError, UnavailableError
 from gocore_etcd._internal.cluster import add_members
-from gocore_etcd._internal.shared.call import run_sync
+from gocore_etcd._internal.waiting.call import run_sync
 
 from . import exceptions
 from .exceptions import RpcError, StatusCode

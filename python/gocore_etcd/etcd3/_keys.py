@@ -6,7 +6,7 @@ from dataclasses import replace
 from typing import TYPE_CHECKING, Any, Literal, TypeAlias, TypedDict, Unpack, overload
 
 from gocore_etcd import DEFAULT, Cmp, Compare, Key, KeyValue, Op, Order, Range, TxnResult
-from gocore_etcd._internal.shared.call import run_sync
+from gocore_etcd._internal.waiting.call import run_sync
 
 from ._connection import Connected
 from .etcdrpc import DeleteRangeResponse, PutResponse, RangeResponse, ResponseHeader, ResponseOp, TxnResponse

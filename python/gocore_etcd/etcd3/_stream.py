@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, TypeAlias
 import gocore_etcd
 from gocore_etcd import Change, Changes, Connected, Key, KeyValue, Range
 from gocore_etcd._internal.kv.calls import WatchOptions
-from gocore_etcd._internal.shared.call import run_sync
+from gocore_etcd._internal.waiting.call import run_sync
 
 from . import etcdrpc
 from ._connection import OUTAGE_WARNING_DELAY, Connection, blocking, exception_for
@@ -21,7 +21,7 @@ from .exceptions import ConnectionTimeoutError, RevisionCompactedError, WatchTim
 if TYPE_CHECKING:
     from collections.abc import Iterable
 
-    from gocore_etcd._internal.shared.call import Call
+    from gocore_etcd._internal.waiting.call import Call
 
 
 _MAX_REVISIONS = 1000

@@ -70,7 +70,7 @@ impl Document {
         to_dict(py, &self.0)
     }
 
-    /// The values together with their source text, in the types of `gocore_etcd._internal.config.raw_value`.
+    /// The values together with their source text, in the types of `gocore_etcd._internal.config.convert.raw_value`.
     fn _raw(&self, py: Python<'_>) -> PyResult<Py<PyAny>> {
         Ok(RawConverter::with_text(py).raw_map(&self.0.raw())?.unbind())
     }

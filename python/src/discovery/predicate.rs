@@ -41,7 +41,8 @@ impl<'a, 'py> Predicate<'a, 'py> {
     }
 
     fn call(&self, instance: &Arc<ListedInstance>) -> PyResult<bool> {
-        static CHECK: PackageItem = PackageItem::new("gocore_etcd._internal.shared.handlers", "check_predicate_result");
+        static CHECK: PackageItem =
+            PackageItem::new("gocore_etcd._internal.handlers.handlers", "check_predicate_result");
         let result = self.function.call1((self.cache.descriptor(&self.class, instance)?,))?;
         if let Ok(result) = result.cast_exact::<PyBool>() {
             return Ok(result.is_true());

@@ -219,7 +219,7 @@ def test_an_operation_without_references_is_cancelled(client, other_client, lock
     with other_client.lock("k", ttl=30):
         ttl_ns, unused_waiter_id = 30 * 10**9, 10**9
         operation = gocore_etcd._native.lock_acquire(client._handle, None, "k", ttl_ns, shared=False, limit=None)
-        gocore_etcd._internal.shared.dispatch.process_state().queue.post(operation, unused_waiter_id)
+        gocore_etcd._internal.waiting.dispatch.process_state().queue.post(operation, unused_waiter_id)
         del operation
         until(lambda: len(lock_queue("k")) == 1)
         time.sleep(0.2)

@@ -10,7 +10,7 @@ import pytest
 from pydantic import BaseModel
 
 from gocore_etcd import DeadlineExceededError, FileSource, InvalidArgumentError, MalformedError, config
-from gocore_etcd._internal.shared import log
+from gocore_etcd._internal.process import log
 
 
 @dataclass

@@ -6,7 +6,7 @@ import logging
 import pytest
 
 from gocore_etcd import FileSource, InvalidArgumentError, MalformedError, config
-from gocore_etcd._internal.shared import log
+from gocore_etcd._internal.process import log
 from support.app_settings import Server, Settings, record_calls, reject_port_zero
 from support.async_adapter import each_api
 

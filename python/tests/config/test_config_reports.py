@@ -212,7 +212,7 @@ with Client(sys.argv[1]) as client:
 # A handler's thread ends its watch when it finds that the program is exiting. This does so at the earliest moment.
 WATCH_ENDS_FIRST = f"""
 import subprocess
-from gocore_etcd._internal.shared import dispatch
+from gocore_etcd._internal.waiting import dispatch
 def set_and_end_watch(state, name, value):
     object.__setattr__(state, name, value)
     if name == "is_exiting":

@@ -9,8 +9,8 @@ from functools import partial
 import pytest
 
 from gocore_etcd import AGAIN, ClosedError, DeadlineExceededError, LostError, PermissionDeniedError, UnavailableError
+from gocore_etcd._internal.client import block_exit
 from gocore_etcd._internal.election.run import Backoff
-from gocore_etcd._internal.shared import block_exit
 from support.async_adapter import each_api
 from support.helpers import enable_auth, post
 

@@ -6,7 +6,7 @@
 import asyncio
 
 from gocore_etcd import Client, Run, Subscription, _native, aio
-from gocore_etcd._internal.shared.call import Call, unchanged_result
+from gocore_etcd._internal.waiting.call import Call, unchanged_result
 
 
 async def unlock_without_await(client: aio.Client) -> None:

@@ -12,7 +12,7 @@ import pytest
 
 import gocore_etcd
 from gocore_etcd import Client, ClosedError, WrongContextError, aio
-from gocore_etcd._internal.shared import call_async
+from gocore_etcd._internal.waiting import call_async
 
 
 def test_a_client_connects_when_it_is_awaited_or_entered(endpoint):

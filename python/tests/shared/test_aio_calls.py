@@ -12,7 +12,7 @@ from pathlib import Path
 import pytest
 
 from gocore_etcd import PermissionDeniedError, aio
-from gocore_etcd._internal.shared import call_async, dispatch
+from gocore_etcd._internal.waiting import call_async, dispatch
 from support.helpers import enable_auth, interrupt_points, request_count
 
 WAIT_TIMEOUT = 60

@@ -5,7 +5,7 @@ import asyncio
 import pytest
 
 from gocore_etcd import Descriptor
-from gocore_etcd._internal.shared import call_async
+from gocore_etcd._internal.waiting import call_async
 from support.helpers import RUN_SLOW_TESTS
 
 CALLS = {

@@ -3,7 +3,7 @@
 import pytest
 
 from gocore_etcd import DeadlineExceededError, Descriptor, LostError
-from gocore_etcd._internal.shared import block_exit
+from gocore_etcd._internal.client import block_exit
 from support.async_adapter import each_api
 
 

@@ -7,7 +7,7 @@ import sys
 import pytest
 
 from gocore_etcd import Connected, Snapshot
-from gocore_etcd._internal.shared import handlers_async
+from gocore_etcd._internal.handlers import handlers_async
 from support.task_groups import survive_failed_task_group
 from support.watches import loop_until
 

@@ -10,7 +10,7 @@ PROGRAM = """
 import contextlib, multiprocessing, signal, sys, time
 from concurrent.futures import ThreadPoolExecutor
 from gocore_etcd import Client, config
-from gocore_etcd._internal.shared import lifetime
+from gocore_etcd._internal.client import lifetime
 
 lifetime.EXIT_TIMEOUT = 30
 config.Manager("shop", {{"limit": 1}}, save_defaults=False).read()
@@ -59,7 +59,7 @@ AROUND_THE_TARGET = """
 import importlib, multiprocessing, signal, sys, threading, time
 from concurrent.futures import ThreadPoolExecutor
 from gocore_etcd import Client, config
-from gocore_etcd._internal.shared import lifetime
+from gocore_etcd._internal.client import lifetime
 
 lifetime.EXIT_TIMEOUT = 30
 
@@ -187,7 +187,7 @@ def test_the_threads_of_both_kinds_of_executor_are_recognized(script):
         """
         import multiprocessing
         from concurrent.futures import ProcessPoolExecutor, ThreadPoolExecutor
-        from gocore_etcd._internal.shared import children
+        from gocore_etcd._internal.process import children
 
         with ProcessPoolExecutor(1, multiprocessing.get_context("fork")) as processes, ThreadPoolExecutor(1) as threads:
             processes.submit(int).result()

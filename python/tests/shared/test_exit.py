@@ -46,7 +46,7 @@ def test_a_daemon_thread_that_starts_to_wait_for_the_dispatcher_at_the_end_never
         """
         import logging, threading, time
         import gocore_etcd
-        from gocore_etcd._internal.shared import dispatch
+        from gocore_etcd._internal.waiting import dispatch
         logging.getLogger("gocore_etcd").addHandler(logging.NullHandler())
         client = gocore_etcd.Client(ENDPOINT, prefix=PREFIX)
         held = client.lock("k", ttl=30)
@@ -69,7 +69,7 @@ def test_exit_releases_what_is_held_and_warns_of_unclosed_clients(script, other_
     code, _, err = script.run(
         """
         import gocore_etcd
-        from gocore_etcd._internal.shared import lifetime
+        from gocore_etcd._internal.client import lifetime
         lifetime.EXIT_TIMEOUT = 30
         client = gocore_etcd.Client(ENDPOINT, prefix=PREFIX)
         lock = client.lock("k", ttl=60)
@@ -115,7 +115,7 @@ def test_exit_waits_for_clients_that_are_being_closed(script, proxied, other_cli
     head = f"""
         import atexit, os, threading, time
         from gocore_etcd import Client
-        from gocore_etcd._internal.shared import lifetime
+        from gocore_etcd._internal.client import lifetime
         PROXY, lifetime.EXIT_TIMEOUT = {proxy.endpoint!r}, 30
         def hold():
             print("held", flush=True)
@@ -142,7 +142,8 @@ import atexit
 # Registered before the package's own, so it runs after it.
 atexit.register(lambda: print("alive", [thread.name for thread in threads if thread.is_alive()]))
 from gocore_etcd import Client
-from gocore_etcd._internal.shared import dispatch, lifetime
+from gocore_etcd._internal.client import lifetime
+from gocore_etcd._internal.waiting import dispatch
 client = Client(ENDPOINT, prefix=PREFIX)
 threads = lifetime._clients.dispatcher_thread, lifetime._clients.log._thread
 """

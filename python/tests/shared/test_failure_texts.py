@@ -9,7 +9,7 @@ import pydantic
 import pytest
 
 from gocore_etcd import Descriptor, EtcdError, UnavailableError, config
-from gocore_etcd._internal.shared import log
+from gocore_etcd._internal.process import log
 from support.async_adapter import each_api
 
 LATIN_1 = "cannot open " + os.fsdecode(b"caf\xe9.log")

@@ -50,7 +50,7 @@ while not isinstance(next(watch), gocore_etcd.Changes):
 join(writer)
 
 # The end of the program releases this.
-from gocore_etcd._internal.shared import lifetime
+from gocore_etcd._internal.client import lifetime
 lifetime.EXIT_TIMEOUT = 30
 kept = client.lock("kept", ttl=60)
 print("done")

@@ -8,8 +8,9 @@ from functools import partial
 import pytest
 
 from gocore_etcd import Descriptor, Leading, RegistrationState, Snapshot, config
-from gocore_etcd._internal.shared import call, dispatch, handlers
-from gocore_etcd._internal.shared import pool as _pool
+from gocore_etcd._internal.handlers import handlers
+from gocore_etcd._internal.handlers import pool as _pool
+from gocore_etcd._internal.waiting import call, dispatch
 from support.helpers import interrupt_points
 
 

@@ -7,7 +7,7 @@ import types
 import pytest
 
 from gocore_etcd import Client
-from gocore_etcd._internal.shared import log
+from gocore_etcd._internal.process import log
 from support.helpers import Proxy, enable_auth
 
 
@@ -59,7 +59,7 @@ def test_without_a_logging_configuration_messages_name_the_package(script, etcd)
     with script.start(
         f"""
         import gocore_etcd, threading
-        from gocore_etcd._internal.shared import block_exit
+        from gocore_etcd._internal.client import block_exit
         block_exit.TIMEOUT = 0.5
         received = threading.Event()
         def handler(leader):
@@ -111,7 +111,7 @@ def test_a_handler_of_logging_that_raises_loses_only_that_record(monkeypatch):
 READ_WITH_WARNING = """
 import logging, pathlib
 from gocore_etcd import FileSource, config
-from gocore_etcd._internal.shared import log
+from gocore_etcd._internal.process import log
 log.WARNING_TIMEOUT = 1000
 def read_with_warning(folder, emit):
     handler = logging.Handler()

@@ -121,7 +121,7 @@ def test_a_forked_child_cannot_take_the_result_of_the_parents_call(script):
         """
         import gc, os, time, warnings
         from gocore_etcd import Client, WrongContextError, _native
-        from gocore_etcd._internal.shared import dispatch
+        from gocore_etcd._internal.waiting import dispatch
         warnings.simplefilter("ignore")
         client = Client(ENDPOINT, prefix=PREFIX)
         operation = _native.lock_acquire(client._handle, None, "k", 30 * 10**9, shared=False, limit=None)
@@ -147,7 +147,7 @@ _kept_until_exit = []
 
 
 def _lock_without_unlocking(endpoint, prefix):
-    from gocore_etcd._internal.shared import lifetime
+    from gocore_etcd._internal.client import lifetime
 
     lifetime.EXIT_TIMEOUT = 30
     client = Client(endpoint, prefix=prefix)
@@ -185,7 +185,7 @@ def test_many_threads_share_a_client(client):
 def test_a_blocking_call_on_the_dispatchers_thread_is_refused(client):
     seen = []
 
-    class Waiter(gocore_etcd._internal.shared.dispatch.Waiter):
+    class Waiter(gocore_etcd._internal.waiting.dispatch.Waiter):
         def complete(self, _answer):
             try:
                 client.kv.get("/none")
@@ -195,7 +195,7 @@ def test_a_blocking_call_on_the_dispatchers_thread_is_refused(client):
 
     done = threading.Event()
     operation = gocore_etcd._native.kv_get(client._handle, -1, b"/none", 0, False)
-    gocore_etcd._internal.shared.dispatch.process_state().post(operation, Waiter())
+    gocore_etcd._internal.waiting.dispatch.process_state().post(operation, Waiter())
     assert done.wait(60)
     assert len(seen) == 1
 
@@ -258,7 +258,7 @@ import os
 from billiard import Process
 from billiard.pool import Pool
 from gocore_etcd import Client, Descriptor, Range
-from gocore_etcd._internal.shared import lifetime
+from gocore_etcd._internal.client import lifetime
 lifetime.EXIT_TIMEOUT = 30
 
 def work(number):

@@ -148,7 +148,7 @@ def test_a_new_handler_thread_leaves_a_pending_signal_to_the_main_thread(script)
     code, out, err = script.run(
         """
         import os, signal, threading
-        from gocore_etcd._internal.shared import signal_mask
+        from gocore_etcd._internal.process import signal_mask
 
         def dispatch():
             has_blocked.set()

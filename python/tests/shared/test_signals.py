@@ -11,7 +11,8 @@ from types import SimpleNamespace
 import pytest
 
 from gocore_etcd import EtcdError, MalformedError
-from gocore_etcd._internal.shared import call, threads
+from gocore_etcd._internal.process import threads
+from gocore_etcd._internal.waiting import call
 from support.helpers import RUN_SLOW_TESTS
 
 INTERRUPT_ROUNDS = 30 if RUN_SLOW_TESTS else 12

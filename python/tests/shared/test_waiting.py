@@ -15,9 +15,10 @@ import pytest
 
 import gocore_etcd
 from gocore_etcd import _native
+from gocore_etcd._internal.held import lock_like, releasable
 from gocore_etcd._internal.lock import calls as lock
-from gocore_etcd._internal.shared import call as _call
-from gocore_etcd._internal.shared import dispatch, lock_like, releasable
+from gocore_etcd._internal.waiting import call as _call
+from gocore_etcd._internal.waiting import dispatch
 from support.helpers import RUN_SLOW_TESTS, interrupt_points
 
 WAIT_TIMEOUT = 60

@@ -12,7 +12,7 @@ import pytest
 
 import gocore_etcd
 from gocore_etcd import Changes, Connected, Snapshot, aio
-from gocore_etcd._internal.shared.call_async import _mailbox
+from gocore_etcd._internal.waiting.call_async import _mailbox
 from support.watches import loop_until, write_while_the_loop_is_blocked
 
 
@@ -208,7 +208,7 @@ def test_a_busy_handler_lets_other_tasks_run(run_with_aio_client, client, watche
             loop_iterations += 1
             await asyncio.sleep(0)
         subscription.cancel()
-        assert loop_iterations >= 200 // gocore_etcd._internal.shared.handlers_async.MAX_EVENTS_PER_TURN
+        assert loop_iterations >= 200 // gocore_etcd._internal.handlers.handlers_async.MAX_EVENTS_PER_TURN
 
     run_with_aio_client(scenario)
 

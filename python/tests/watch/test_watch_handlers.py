@@ -106,7 +106,7 @@ def test_a_handler_can_iterate_and_close_watches(client, watched_range):
 
 def test_a_subscription_without_references_continues_until_the_client_is_closed(endpoint, prefix, caplog, until):
     # `_state.waiting` has an entry for each operation of the Rust core whose result Python waits for.
-    received, waiting = queue.SimpleQueue(), set(gocore_etcd._internal.shared.dispatch._state.waiting)
+    received, waiting = queue.SimpleQueue(), set(gocore_etcd._internal.waiting.dispatch._state.waiting)
     with Client(endpoint, prefix=prefix) as client:
         client.kv.watch(client.key("k"), received.put)
         gc.collect()
@@ -116,7 +116,7 @@ def test_a_subscription_without_references_continues_until_the_client_is_closed(
         assert received.get(timeout=WAIT_TIMEOUT) == Connected(True)
         revision = client.kv.put(client.key("k"), b"")
         assert next(seen).revision == revision
-    until(lambda: waiting >= set(gocore_etcd._internal.shared.dispatch._state.waiting), "the end of the subscription")
+    until(lambda: waiting >= set(gocore_etcd._internal.waiting.dispatch._state.waiting), "the end of the subscription")
     assert received.empty()
     # The loggers for records from the Rust core have longer names.
     assert not [record for record in caplog.records if record.name == "gocore_etcd"]

@@ -4,13 +4,16 @@ The Rust core merges the layers into one document. This package loads that into 
 dict, a dataclass or a pydantic model. It also decides what a write stores.
 
 One idea explains most of it: **a class computes some of its fields, and these must not be stored. To find them, we
-leave a value out, build the object again, and compare** (``derived.py``). If ``url`` is computed from ``port``, a
-stored ``url`` would stay as it is when somebody changes ``port``.
+leave a value out, build the object again, and compare** (``convert/derived.py``). If ``url`` is computed from
+``port``, a stored ``url`` would stay as it is when somebody changes ``port``.
+
+``convert/`` imports nothing else of this package, and ``defaults/`` only ``convert/``.
 
 - Running the manager: ``manager.py`` creates it, and ``calls.py`` reads and writes. Start with ``calls.py``.
-- Inspecting the class, once: ``defaults.py``, ``lowest_layer.py``, ``declared.py``, ``independence.py``.
-- From a document to settings: ``loader.py``, with ``typed.py`` and ``pydantic_model.py``.
-- From settings to a document: ``serialize.py``, with ``contents.py``. ``write.py`` decides which values are stored.
+- Inspecting the class, once: ``defaults/``, with ``declared.py`` and ``independence.py`` in ``convert/``.
+- From a document to settings: ``loader.py``, with ``typed.py`` and ``pydantic_model.py`` in ``convert/``.
+- From settings to a document: ``serialize.py`` and ``contents.py`` in ``convert/``. ``write.py`` decides which values
+  are stored.
 - If a value would be lost: ``defaults_checks.py`` and ``checks.py`` refuse, and ``warner.py`` warns.
 
 The terms:

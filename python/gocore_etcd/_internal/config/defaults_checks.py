@@ -7,19 +7,19 @@ from contextlib import suppress
 from typing import TYPE_CHECKING, Any, TypeVar
 
 from gocore_etcd._errors import invalid
-from gocore_etcd._internal.config.derived import bound_fields
-from gocore_etcd._internal.config.own_sources import ignores_arguments
-from gocore_etcd._internal.config.raw_value import replaced, value_at
+from gocore_etcd._internal.config.convert.derived import bound_fields
+from gocore_etcd._internal.config.convert.own_sources import ignores_arguments
+from gocore_etcd._internal.config.convert.raw_value import replaced, value_at
+from gocore_etcd._internal.config.convert.serialize import document_of, dump_model, is_base_settings
 from gocore_etcd._internal.config.refusal import error_reason
-from gocore_etcd._internal.config.serialize import document_of, dump_model, is_base_settings
 from gocore_etcd._internal.config.warner import warn_of_lost_values
-from gocore_etcd._internal.shared.log import emit
+from gocore_etcd._internal.process.log import emit
 from gocore_etcd._native import Document
 
 if TYPE_CHECKING:
-    from gocore_etcd._internal.config.defaults import Defaults
+    from gocore_etcd._internal.config.convert.serialize import Settings
+    from gocore_etcd._internal.config.defaults.defaults import Defaults
     from gocore_etcd._internal.config.loader import Loader
-    from gocore_etcd._internal.config.serialize import Settings
 
 T = TypeVar("T", bound="Settings")
 

@@ -13,8 +13,8 @@ from types import UnionType
 from typing import TYPE_CHECKING, Any, Final, TypeAlias
 
 from gocore_etcd._errors import EtcdError, UnavailableError
-from gocore_etcd._internal.shared.handlers import check_predicate_result, is_async
-from gocore_etcd._internal.shared.log import emit
+from gocore_etcd._internal.handlers.handlers import check_predicate_result, is_async
+from gocore_etcd._internal.process.log import emit
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Final, TypeVar
 
 from gocore_etcd._election import AGAIN, Again
 from gocore_etcd._errors import ClosedError, EtcdError, LostError, WrongContextError
-from gocore_etcd._internal.shared.log import emit
+from gocore_etcd._internal.process.log import emit
 
 if TYPE_CHECKING:
     from collections.abc import Callable

@@ -5,12 +5,12 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, ClassVar, TypeVar
 
 from gocore_etcd._errors import ClosedError, ConflictError, WrongContextError
-from gocore_etcd._internal.shared.arguments import Value, value_bytes
-from gocore_etcd._internal.shared.call import Call, unchanged_result
-from gocore_etcd._internal.shared.events import Events
-from gocore_etcd._internal.shared.handlers import Subscription
-from gocore_etcd._internal.shared.job_interruption import note_closed_error
-from gocore_etcd._internal.shared.releasable import ReleasableBase
+from gocore_etcd._internal.arguments import Value, value_bytes
+from gocore_etcd._internal.handlers.handlers import Subscription
+from gocore_etcd._internal.held.job_interruption import note_closed_error
+from gocore_etcd._internal.held.releasable import ReleasableBase
+from gocore_etcd._internal.waiting.call import Call, unchanged_result
+from gocore_etcd._internal.waiting.events import Events
 from gocore_etcd._registry import RegistrationState
 from gocore_etcd._time import DEFAULT, Timeout, request_timeout_ns
 

@@ -6,14 +6,14 @@ from typing import TYPE_CHECKING
 
 from gocore_etcd import _native
 from gocore_etcd._errors import invalid
-from gocore_etcd._internal.shared.arguments import lease_id
-from gocore_etcd._internal.shared.call import Call, unchanged_result
-from gocore_etcd._internal.shared.client_part import ClientPart
+from gocore_etcd._internal.arguments import lease_id
+from gocore_etcd._internal.client.client_part import ClientPart
+from gocore_etcd._internal.waiting.call import Call, unchanged_result
 from gocore_etcd._leases import LeaseInfo
 from gocore_etcd._time import Seconds, Timeout, nanoseconds, request_timeout_ns
 
 if TYPE_CHECKING:
-    from gocore_etcd._internal.client import ClientBase
+    from gocore_etcd._internal.client.base import ClientBase
     from gocore_etcd._internal.lease.calls import LeaseBase
 
 

@@ -6,15 +6,15 @@ from typing import TYPE_CHECKING, TypeVar
 
 from gocore_etcd import _native
 from gocore_etcd._errors import LostError
-from gocore_etcd._internal.shared.arguments import LeaseArgument
-from gocore_etcd._internal.shared.call import Call
-from gocore_etcd._internal.shared.lock_like import LosableBase
+from gocore_etcd._internal.arguments import LeaseArgument
+from gocore_etcd._internal.held.lock_like import LosableBase
+from gocore_etcd._internal.waiting.call import Call
 from gocore_etcd._time import Seconds, Timeout, nanoseconds, request_timeout_ns
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-    from gocore_etcd._internal.client import ClientBase
+    from gocore_etcd._internal.client.base import ClientBase
     from gocore_etcd._native import Lease as NativeLease
 
 L = TypeVar("L", bound="LeaseBase")

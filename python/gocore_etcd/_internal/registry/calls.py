@@ -5,16 +5,16 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, TypeVar
 
 from gocore_etcd import _native
+from gocore_etcd._internal.arguments import check_str, check_str_map
 from gocore_etcd._internal.kv.publication import PublishedBase
-from gocore_etcd._internal.shared.arguments import check_str, check_str_map
-from gocore_etcd._internal.shared.call import Call, unchanged_result
+from gocore_etcd._internal.waiting.call import Call, unchanged_result
 from gocore_etcd._registry import Descriptor
 from gocore_etcd._time import Seconds, Timeout, nanoseconds, request_timeout_ns
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping
 
-    from gocore_etcd._internal.client import ClientBase
+    from gocore_etcd._internal.client.base import ClientBase
     from gocore_etcd._native import Registration as NativeRegistration
 
 R = TypeVar("R", bound="RegistrationBase")

@@ -15,7 +15,7 @@ use crate::shared::error::to_py_err;
 use crate::shared::interpreter::PackageItem;
 
 const OP: &str = "config.document";
-const RAW_VALUE_MODULE: &str = "gocore_etcd._internal.config.raw_value";
+const RAW_VALUE_MODULE: &str = "gocore_etcd._internal.config.convert.raw_value";
 
 /// Limits the recursion, because a list can contain itself. Configuration sources allow fewer levels; the core checks
 /// that when it saves.
@@ -119,9 +119,10 @@ fn map_from_py(entries: &Bound<'_, PyList>, position: &Position<'_>, depth: usiz
 }
 
 /// Converts other objects, such as dataclasses, with the Python function
-/// `gocore_etcd._internal.config.serialize.to_document_value`.
+/// `gocore_etcd._internal.config.convert.serialize.to_document_value`.
 fn to_document_value<'py>(object: &Bound<'py, PyAny>, position: &Position<'_>) -> PyResult<Bound<'py, PyAny>> {
-    static FUNCTION: PackageItem = PackageItem::new("gocore_etcd._internal.config.serialize", "to_document_value");
+    static FUNCTION: PackageItem =
+        PackageItem::new("gocore_etcd._internal.config.convert.serialize", "to_document_value");
     FUNCTION.get(object.py())?.call1((object, position.path()))
 }
 

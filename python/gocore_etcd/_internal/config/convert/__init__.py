@@ -1,0 +1,1 @@
+"""Converts a document to the program's settings, and back."""

@@ -1,0 +1,241 @@
+"""The description of a dataclass or a pydantic model, for all code that inspects the class of a program's settings."""
+
+from __future__ import annotations
+
+import builtins
+import dataclasses
+import functools
+import sys
+import types
+import typing
+from collections.abc import Callable, Iterable, Iterator, Mapping
+from contextlib import suppress
+from typing import Annotated, Any, Final, TypeAlias, TypeVar, Union
+
+from gocore_etcd._internal.config.convert.raw_value import MISSING
+
+R = TypeVar("R")
+
+Kinds: TypeAlias = list[Any]
+"""The types that a value may have: the members of a union, or one type."""
+
+
+def once_per_class(inspect: Callable[[Any], R]) -> Callable[[Any], R]:
+    """Remember what a function returns for each class."""
+    return functools.lru_cache(maxsize=1024)(inspect)
+
+
+@dataclasses.dataclass(frozen=True, slots=True, eq=False)
+class Field:
+    """A field that the constructor of its class takes."""
+
+    name: str
+    key: str
+    """The name under which it is written."""
+    annotation: Any
+    default: Any = MISSING
+    factory: Callable[..., Any] | None = None
+    alias_paths: tuple[tuple[Any, ...], ...] = ()
+    """Where pydantic looks for it, in this order, besides its name."""
+    description: str = ""
+    is_secret: bool = False
+    is_excluded: bool = False
+    """Whether pydantic does not write it, always or for some values."""
+    factory_takes_values: bool = False
+    has_validator: bool = False
+    """Whether it has a validator method, or its model has one that sees the input."""
+    has_serializer: bool = False
+    is_resolved: bool = True
+    """False if its annotation names a type that is imported only for type checkers."""
+
+    @property
+    def is_required(self) -> bool:
+        """Whether it has no default."""
+        return self.default is MISSING and self.factory is None
+
+    @property
+    def names(self) -> list[str]:
+        """The names under which it is read, the preferred one first."""
+        if not self.alias_paths:
+            return [self.name]
+        return list(dict.fromkeys([*(path[0] for path in self.alias_paths if len(path) == 1), self.name]))
+
+    @property
+    def is_computed(self) -> bool:
+        """Whether its factory does more than to put literals and instances of classes together."""
+        if self.factory is None or (isinstance(self.factory, type) and not self.factory_takes_values):
+            return False
+        if self.factory_takes_values or not isinstance(self.factory, types.FunctionType):
+            return True
+        code, scope = self.factory.__code__, vars(builtins) | self.factory.__globals__
+        used = [*map(scope.get, code.co_names), *(cell.cell_contents for cell in self.factory.__closure__ or ())]
+        return not all(isinstance(each, type) for each in used) or types.CodeType in map(type, code.co_consts)
+
+    def new_default(self) -> Any:
+        """Return its default as it is declared; MISSING if there is none, or if it needs other values."""
+        # The class reports the error of a factory, unless a source sets the field.
+        with suppress(Exception):
+            return self.default if self.factory is None or self.factory_takes_values else self.factory()
+        return MISSING
+
+
+def has_fields(cls: Any) -> bool:
+    """Return whether this is the class of a dataclass or of a pydantic model."""
+    return isinstance(cls, type) and _has_fields(cls)
+
+
+def is_section(cls: Any) -> bool:
+    """Return whether the values of a type are maps with fields. Those of a root model are single values."""
+    return has_fields(cls) and not getattr(cls, "__pydantic_root_model__", False)
+
+
+@once_per_class
+def _has_fields(cls: type) -> bool:
+    return dataclasses.is_dataclass(cls) or hasattr(cls, "model_fields")
+
+
+def fields(kind: Any) -> tuple[Field, ...]:
+    """Return the fields of a class, also of a TypedDict or a NamedTuple. Other types have none."""
+    cls = kind if isinstance(kind, type) else typing.get_origin(kind)
+    return _fields(cls) if isinstance(cls, type) else ()
+
+
+@once_per_class
+def _fields(cls: Any) -> tuple[Field, ...]:
+    if hasattr(cls, "model_fields"):
+        if not cls.__pydantic_complete__:
+            cls.model_rebuild(raise_errors=False)
+        return tuple(_pydantic_field(cls, name, info) for name, info in cls.model_fields.items())
+    if not (dataclasses.is_dataclass(cls) or hasattr(cls, "__required_keys__") or hasattr(cls, "_fields")):
+        return ()
+    if dataclasses.is_dataclass(cls):
+        return tuple(_dataclass_field(cls, each) for each in dataclasses.fields(cls) if each.init)
+    # pydantic can resolve annotations that `typing` cannot.
+    with suppress(NameError):
+        return tuple(Field(name, name, hint) for name, hint in typing.get_type_hints(cls).items())
+    return ()
+
+
+def _dataclass_field(cls: Any, field: dataclasses.Field[Any]) -> Field:
+    annotation, is_resolved = (field.type, True) if isinstance(field.type, type) else _resolved_annotation(cls, field)
+    if info := getattr(cls, "__pydantic_fields__", {}).get(field.name):
+        described = _pydantic_field(cls, field.name, info)
+        return dataclasses.replace(
+            described, key=field.name, annotation=annotation, is_excluded=False, is_resolved=is_resolved
+        )
+    return Field(
+        field.name,
+        field.name,
+        annotation,
+        MISSING if field.default is dataclasses.MISSING else field.default,
+        None if field.default_factory is dataclasses.MISSING else field.default_factory,
+        description=field.metadata.get("help") or "",
+        is_secret=bool(field.metadata.get("secret", not field.repr)),
+        is_resolved=is_resolved,
+    )
+
+
+def _resolved_annotation(cls: Any, field: dataclasses.Field[Any]) -> tuple[Any, bool]:
+    """Return the type of a field and True; Any and False if it names something that is not imported."""
+    bases = reversed(cls.__mro__)
+    owner = next(base for base in bases if getattr(base, "__dataclass_fields__", {}).get(field.name) is field)
+    alone = type("Alone", (), {"__annotations__": {field.name: field.type}})
+    module = getattr(sys.modules.get(owner.__module__), "__dict__", {})
+    try:
+        return typing.get_type_hints(alone, dict(vars(owner)), module)[field.name], True
+    except (NameError, AttributeError):
+        return Any, False
+
+
+def _pydantic_field(cls: Any, name: str, info: Any) -> Field:
+    decorators = cls.__pydantic_decorators__
+
+    def applies(*methods: Any) -> bool:
+        return any({name, "*"} & set(each.info.fields) for each in methods)
+
+    aliases = [*getattr(info.validation_alias, "choices", [info.validation_alias]), info.alias]
+    return Field(
+        name,
+        info.serialization_alias or info.alias or name,
+        Annotated[info.annotation, *info.metadata] if info.metadata else info.annotation,
+        MISSING if info.is_required() or info.default_factory else info.default,
+        info.default_factory,
+        alias_paths=tuple(tuple(getattr(alias, "path", [alias])) for alias in aliases if alias),
+        description=info.description or "",
+        is_secret=not info.repr,
+        is_excluded=bool(info.exclude or getattr(info, "exclude_if", None)),
+        factory_takes_values=bool(getattr(info, "default_factory_takes_validated_data", False)),
+        has_validator=applies(*decorators.field_validators.values(), *decorators.validators.values())
+        or any(each.info.mode != "after" for each in decorators.model_validators.values()),
+        has_serializer=applies(*decorators.field_serializers.values())
+        or any(type(each).__name__ in {"PlainSerializer", "WrapSerializer"} for each in info.metadata),
+    )
+
+
+def wrapped_type(kind: Any) -> Any:
+    """Return the type for which ``Annotated``, ``Final``, an alias or a ``NewType`` stands; None for other types."""
+    if isinstance(kind, type):
+        return None
+    origin, args = typing.get_origin(kind) or kind, typing.get_args(kind)
+    if (
+        origin is Annotated
+        or origin is Final
+        or getattr(origin, "_name", "") in {"Required", "NotRequired", "ReadOnly"}
+    ):
+        return args[0] if args else Any
+    inner = getattr(origin, "__value__", None) or getattr(kind, "__supertype__", None)
+    given = dict(zip(getattr(origin, "__type_params__", ()), args, strict=False))
+    if inner is not None and given and (parameters := getattr(inner, "__parameters__", ())):
+        return inner[tuple(given.get(each, Any) for each in parameters)]
+    return inner
+
+
+def unwrap_types(kinds: Iterable[Any]) -> Iterator[Any]:
+    """Yield the underlying types, unwrapping unions, root models, and what :func:`wrapped_type` does."""
+    for kind in kinds:
+        if (inner := wrapped_type(kind)) is not None:
+            yield from unwrap_types([inner])
+        elif not isinstance(kind, type) and typing.get_origin(kind) in {Union, types.UnionType}:
+            yield from unwrap_types(typing.get_args(kind))
+        elif has_fields(kind) and not is_section(kind):
+            yield from unwrap_types([fields(kind)[0].annotation])
+        else:
+            yield kind
+
+
+def sections(annotation: Any) -> Kinds:
+    """Return the dataclasses and models that a value of a type may be."""
+    return [kind for kind in unwrap_types([annotation]) if is_section(typing.get_origin(kind) or kind)]
+
+
+def is_map(kind: Any) -> bool:
+    """Return whether a type is a dict or another mapping."""
+    base = typing.get_origin(kind) or kind
+    return isinstance(base, type) and issubclass(base, Mapping)
+
+
+def entry_kinds(kinds: Iterable[Any]) -> Kinds:
+    """Return the types of the entries of those types that are mappings."""
+    return [kind for each in unwrap_types(kinds) if is_map(each) for kind in typing.get_args(each)[1:]]
+
+
+def parts_of(annotation: Any) -> Iterator[Any]:
+    """Yield a type and its arguments at any depth, also the metadata of ``Annotated``."""
+    yield annotation
+    for argument in () if isinstance(annotation, type) else typing.get_args(annotation):
+        yield from parts_of(argument)
+
+
+def reachable_fields(annotation: Any, seen: set[Any]) -> Iterator[Field]:
+    """Yield the fields of all classes in a type, and of those that they contain, except the classes in ``seen``."""
+    for cls in filter(has_fields, parts_of(annotation)):
+        if cls not in seen:
+            seen.add(cls)
+            for field in fields(cls):
+                yield field
+                yield from reachable_fields(field.annotation, seen)
+
+
+def has_secret_type(field: Field) -> bool:
+    """Return whether a field has a type such as ``SecretStr``, or a collection of them."""
+    return any(hasattr(part, "get_secret_value") for part in parts_of(field.annotation))

@@ -1,0 +1,1 @@
+"""Inspects the class and the defaults of a manager, once."""

@@ -1,0 +1,76 @@
+"""The fields of a class as the core needs them for environment variables and flags."""
+
+from __future__ import annotations
+
+import typing
+from collections.abc import Iterator, Sequence
+from collections.abc import Set as AbstractSet
+from dataclasses import dataclass
+from datetime import timedelta
+from typing import Any, Literal
+
+from gocore_etcd._internal.config.convert.declared import (
+    Field,
+    fields,
+    is_map,
+    is_section,
+    parts_of,
+    sections,
+    unwrap_types,
+)
+from gocore_etcd._internal.config.convert.raw_value import MISSING, KeyPath
+from gocore_etcd._native import Document
+
+
+@dataclass(frozen=True, slots=True)
+class NativeField:
+    """The core's ``Field``."""
+
+    path: KeyPath
+    kind: str | None
+    has_validator: bool
+    default: Document
+    is_required: bool
+    is_secret: bool
+    description: str
+
+
+def native_field(field: Field, path: KeyPath, default: Any, *, is_required: bool = False) -> NativeField:
+    """Describe a field. ``default`` is its value in the document of the defaults, or MISSING."""
+    kinds = {_kind(kind, default) for kind in unwrap_types([field.annotation]) if kind is not type(None)}
+    parts = list(parts_of(field.annotation))
+    if isinstance(default, dict) and (default or sections(field.annotation)):
+        kind: str | None = "section"
+    elif any(type(part).__name__ == "Json" for part in parts):
+        kind = "str"
+    elif isinstance(default, bool | list | dict) and type(default).__name__ in kinds:
+        kind = type(default).__name__
+    else:
+        kind = next(iter(kinds)) if len(kinds) == 1 else "any"
+    has_validator = field.has_validator or len(kinds) > 1 or any(hasattr(part, "func") for part in parts)
+    shown = Document({"": None if default is MISSING else default})
+    return NativeField(path, kind, has_validator, shown, is_required, field.is_secret, field.description)
+
+
+def possible_fields(annotation: Any, path: KeyPath, above: tuple[Any, ...] = ()) -> Iterator[tuple[KeyPath, Field]]:
+    """Yield the fields of the sections that a value may become: those of an optional one, or of other variants."""
+    for section in (section for section in sections(annotation) if section not in above):
+        for field in fields(section):
+            yield (*path, field.key), field
+            yield from possible_fields(field.annotation, (*path, field.key), (*above, section))
+
+
+def _kind(kind: Any, default: Any) -> str | None:
+    base = typing.get_origin(kind) or kind
+    if kind in (Any, object):
+        return None
+    if kind in (bool, int, float, str, timedelta):
+        return str(kind.__name__)
+    if is_map(kind) or is_section(base):
+        return "dict"
+    if base is Literal:
+        names = {type(choice).__name__ for choice in typing.get_args(kind)}
+        return names.pop() if names in ({"str"}, {"bool"}) else "any"
+    if isinstance(base, type) and issubclass(base, Sequence | AbstractSet) and not issubclass(base, str | bytes):
+        return "list"
+    return "str" if isinstance(default, str) else "any"

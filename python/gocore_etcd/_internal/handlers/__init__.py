@@ -1,0 +1,1 @@
+"""Runs the program's functions, on threads or in an event loop."""

@@ -1,0 +1,1 @@
+"""The interpreter and its process: threads, signals, the log, forks and exits."""
