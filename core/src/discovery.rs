@@ -115,7 +115,8 @@ impl Client {
     }
 
     /// [`Client::discover`] in two steps: the name is checked before it returns, and the future sends the requests.
-    pub(crate) fn prepare_discover(
+    #[doc(hidden)]
+    pub fn prepare_discover(
         &self,
         name: &str,
     ) -> Result<impl Future<Output = Result<Instances>> + Send + 'static + use<>> {
@@ -161,6 +162,20 @@ impl Client {
     /// # Cancel safety
     /// Safe: it only reads.
     pub async fn services(&self) -> Result<Vec<String>> {
+        self.prepare_services()?.await
+    }
+
+    /// [`Client::services`] in two steps: a closed client is refused before it returns, and the future sends the
+    /// requests.
+    #[doc(hidden)]
+    pub fn prepare_services(&self) -> Result<impl Future<Output = Result<Vec<String>>> + Send + 'static + use<>> {
+        self.check_open(SERVICES)?;
+        let client = self.clone();
+        // Boxed because the future is large, and callers move it.
+        Ok(Box::pin(async move { client.service_names().await }))
+    }
+
+    async fn service_names(&self) -> Result<Vec<String>> {
         let listing = self.kv_client().clone().with_op(SERVICES).list_all(service_range(self, "")).await?;
         let entries = listing.kvs.iter().map(|kv| ServiceEntry::read(SERVICES, self.keyspace(), &kv.key, &kv.value));
         let mut names: Vec<String> = entries.map(|entry| entry.service).filter(|name| !name.is_empty()).collect();

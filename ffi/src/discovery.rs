@@ -15,7 +15,7 @@ pub mod service_view;
 
 use std::ffi::{c_char, c_void};
 
-use gocore_etcd_core::bridge::{CancelToken, checked_discover, checked_services, stream_until_end};
+use gocore_etcd_core::bridge::{CancelToken, stream_until_end};
 use gocore_etcd_core::{Client, Result, ServiceEvent, ServiceWatch};
 
 use crate::client::gocore_etcd_client;
@@ -87,7 +87,7 @@ pub extern "C" fn gocore_etcd_discovery_discover_async(
         let client = handle(op, "client", client)?;
         let name = string(op, "name", name)?;
         let wait = (parse_timeout(op, timeout_ms)?, CancelToken::new());
-        let work = checked_discover(&client.client, name)?;
+        let work = client.client.prepare_discover(name)?;
         let key = client.client.key(["services", name]);
         Ok(AsyncCall {
             owner: client,
@@ -150,7 +150,7 @@ pub extern "C" fn gocore_etcd_discovery_services_async(
     ffi_call_async("discovery.services_async", callback, (user_data, user_free), err, |op| {
         let client = handle(op, "client", client)?;
         let wait = (parse_timeout(op, timeout_ms)?, CancelToken::new());
-        let work = checked_services(&client.client)?;
+        let work = client.client.prepare_services()?;
         let key = client.client.key(["services"]);
         Ok(AsyncCall {
             owner: client,

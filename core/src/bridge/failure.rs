@@ -1,8 +1,34 @@
-//! Functions with which the C library and the Python package create errors and add details to them.
+//! Functions with which the C library and the Python package check arguments, create errors and add details to them.
 
 use std::fmt;
 
-use crate::base::error::{Error, ErrorKind};
+use crate::base::error::{Error, ErrorKind, Result};
+use crate::election;
+use crate::protocol::kv_client;
+
+/// Checks that a key is valid.
+///
+/// # Errors
+/// InvalidArgument.
+pub fn check_key(op: &'static str, key: &[u8]) -> Result<()> {
+    kv_client::check_key(op, key)
+}
+
+/// Checks that a lease id is valid.
+///
+/// # Errors
+/// InvalidArgument.
+pub fn check_lease(op: &'static str, lease: i64) -> Result<()> {
+    kv_client::check_lease(op, lease)
+}
+
+/// Checks that a candidate's identity is valid.
+///
+/// # Errors
+/// InvalidArgument.
+pub fn check_identity(op: &'static str, identity: &str) -> Result<()> {
+    election::check_identity(op, identity)
+}
 
 /// Adds the key to the error, unless the error already has one or the key is empty. An operation that was cancelled or
 /// timed out in the bridge (the layer that the C library and the Python package share) does not know its key.

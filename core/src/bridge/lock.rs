@@ -1,67 +1,15 @@
-//! Locks and jobs for C and Python. As in `argument_checks`, invalid arguments are refused before a call starts.
+//! What C and Python need for jobs and contenders, beyond the public API.
 
 use std::sync::Arc;
-use std::time::Duration;
 
 use super::op::Timeout;
 use crate::base::error::Result;
 use crate::base::time::MAX_UNIX_SECONDS;
-use crate::client::Client;
-use crate::coordination::lock_queue::Contender;
-use crate::lock::job::{Job, OnceOptions, Run};
-use crate::lock::{Lock, LockOptions};
+use crate::lock::Lock;
+use crate::lock::job::Run;
 
 /// The last second of the year 9999, in milliseconds since 1970.
 pub const MAX_DUE_MS: i64 = MAX_UNIX_SECONDS as i64 * 1000;
-
-/// [`Client::lock_with`]. Arguments are checked now; the future does the rest.
-///
-/// # Errors
-/// InvalidArgument, Closed.
-pub fn checked_lock(
-    client: &Client,
-    key: &str,
-    ttl: Duration,
-    options: LockOptions,
-) -> Result<impl Future<Output = Result<Lock>> + Send + 'static + use<>> {
-    client.prepare_lock(key, ttl, options)
-}
-
-/// [`Client::contenders`]. Arguments are checked now; the future does the rest.
-///
-/// # Errors
-/// InvalidArgument, Closed.
-pub fn checked_contenders(
-    client: &Client,
-    name: &str,
-) -> Result<impl Future<Output = Result<Vec<Contender>>> + Send + 'static + use<>> {
-    let op = "contenders.list";
-    let (client, name) = (client.clone(), crate::base::keyspace::check_name(op, "name", name)?.to_owned());
-    client.check_open(op)?;
-    Ok(async move { client.contenders(&name).await })
-}
-
-/// [`Client::once_with`]. Arguments are checked now; the future does the rest.
-///
-/// # Errors
-/// InvalidArgument, Closed.
-pub fn checked_once(
-    client: &Client,
-    name: &str,
-    options: OnceOptions,
-) -> Result<impl Future<Output = Result<Option<Run>>> + Send + 'static + use<>> {
-    client.prepare_once(name, options)
-}
-
-/// [`Client::jobs`]. Whether the client is open is checked now; the future does the rest.
-///
-/// # Errors
-/// Closed.
-pub fn checked_jobs(client: &Client) -> Result<impl Future<Output = Result<Vec<Job>>> + Send + 'static + use<>> {
-    client.check_open("job.list")?;
-    let client = client.clone();
-    Ok(async move { client.jobs().await })
-}
 
 /// [`Run::finish`], or with a `failure` [`Run::fail`]. Unless `timeout` is the default, it waits for that long, also
 /// beyond the client's request timeout. The timeout starts now.
