@@ -2,7 +2,8 @@
 //!
 //! Each caller must get an object of its own, because it can change the dict `metadata`. But creating and freeing one
 //! takes 200 ns, even with shared strings. So an object is handed out again if nobody else refers to it any more, and
-//! it is still as it was created. No program can tell it from a new one.
+//! it is still as it was created. No program can tell it from a new one. That needs the GIL: without it, a count of
+//! references can be wrong while other threads pass the object on. So free-threaded Python shares only the strings.
 //!
 //! The result of a pick does not come from here. Among 10,000 instances, the misses of the processor's cache would cost
 //! more than converting one. And a program that only picks needs no second copy of the instances.
@@ -19,6 +20,7 @@ use pyo3::prelude::*;
 use pyo3::types::{PyDict, PyString, PyType};
 
 use crate::registry::descriptor::{descriptor_class, new_descriptor};
+use crate::shared::interpreter::is_free_threaded;
 
 /// Must be dropped on a thread that is attached to the interpreter. That is why the objects are not kept in the
 /// instances, which the runtime drops.
@@ -105,10 +107,12 @@ impl Entry {
         let metadata = PyDict::new(py);
         self.metadata.iter().try_for_each(|[key, value]| metadata.set_item(key, value))?;
         let descriptor = new_descriptor(class, self.name_id_address.each_ref(), &metadata)?;
-        let kept = descriptor.clone();
-        self.handed_out.swap(0, 1);
-        self.handed_out[0] =
-            Some(HandedOut { fields: referents(&kept), descriptor: kept.unbind(), metadata: metadata.unbind() });
+        if !is_free_threaded(py)? {
+            let kept = descriptor.clone();
+            self.handed_out.swap(0, 1);
+            self.handed_out[0] =
+                Some(HandedOut { fields: referents(&kept), descriptor: kept.unbind(), metadata: metadata.unbind() });
+        }
         Ok(descriptor.unbind())
     }
 }

@@ -3,6 +3,7 @@
 import gc
 import json
 import queue
+import sys
 import threading
 import tracemalloc
 import weakref
@@ -68,6 +69,7 @@ def test_a_change_converts_only_the_changed_instance(client, put):
     assert all(new.metadata is not old.metadata for old, new in zip(before, after, strict=True))
 
 
+@pytest.mark.skipif("t" in sys.abiflags, reason="free-threaded Python shares only the strings")
 def test_reading_again_creates_no_objects_while_the_last_list_is_kept(view, put):
     put(*map(instance, range(COUNT)))
     view.wait_synced(COUNT, timeout=60)
