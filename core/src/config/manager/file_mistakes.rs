@@ -4,9 +4,10 @@
 
 use std::sync::Arc;
 
+use super::active::ActiveConfig;
 use super::merge::with_key_spelling_of;
 use super::setup::Settings;
-use super::shared_state::{ActiveConfig, SharedState};
+use super::shared_state::SharedState;
 use super::spellings::{self, Pair};
 use super::unused_names::{Slip, UnusedNames};
 use crate::base::escape::escape;

@@ -5,10 +5,10 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use super::active::{ActiveConfig, WRITE};
 use super::kinds::has_field;
 use super::layers::foreign_changes::ForeignChanges;
 use super::setup::Settings;
-use super::shared_state::{ActiveConfig, WRITE};
 use super::upper_values::FormerValues;
 use crate::base::error::{Error, ErrorKind, Result};
 use crate::config::change::{Change, difference, set};
