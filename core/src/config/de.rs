@@ -13,9 +13,9 @@ use std::sync::LazyLock;
 
 use serde::de::{DeserializeOwned, Deserializer, Error as _, Expected, Unexpected, Visitor};
 
-use super::json;
-use super::raw_value::{RawMap, RawValue};
-use super::value::{Map, Value};
+use super::tree::json;
+use super::tree::raw_value::{RawMap, RawValue};
+use super::tree::value::{Map, Value};
 use super::yaml::is_long_integer;
 use access::Variant;
 use entries::Entries;

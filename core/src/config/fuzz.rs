@@ -3,9 +3,9 @@
 use super::document::Document;
 pub(crate) use super::etcd::fuzz_history_copy as history_copy;
 use super::etcd::stored_and_loaded;
-use super::letter_case::Matching;
-use super::path::Path;
-use super::value::Value;
+use super::tree::letter_case::Matching;
+use super::tree::path::Path;
+use super::tree::value::Value;
 use super::yaml::{Heirs, edit_document};
 use crate::base::duration::{format_duration, parse_duration};
 

@@ -4,11 +4,11 @@ use serde::de::DeserializeOwned;
 
 use super::de;
 use super::document::Document;
-use super::letter_case::{Matching, NameRule};
-use super::path::{self, Node, Path};
-use super::raw_value::{Entries, RawValue};
-use super::value::Value;
-use super::value_kind::ValueKind;
+use super::tree::letter_case::{Matching, NameRule};
+use super::tree::path::{self, Node, Path};
+use super::tree::raw_value::{Entries, RawValue};
+use super::tree::value::Value;
+use super::tree::value_kind::ValueKind;
 use crate::base::error::{Error, ErrorKind, Result};
 
 const OP: &str = "config.get";

@@ -5,7 +5,7 @@ use std::fmt;
 use serde::ser::{self, Error as _, SerializeMap, SerializeSeq};
 use serde::{Serialize, Serializer};
 
-use super::value::{Map, Value};
+use super::tree::value::{Map, Value};
 
 /// Why a type cannot be converted to a document.
 #[derive(Debug)]

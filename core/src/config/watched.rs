@@ -3,11 +3,11 @@
 use std::fmt;
 use std::sync::Arc;
 
-use super::flatten::leaves_unchecked;
-use super::path::Node;
-use super::raw_value::{Entries, RawMap};
 use super::source::changed_paths;
-use super::value::Map;
+use super::tree::flatten::leaves_unchecked;
+use super::tree::path::Node;
+use super::tree::raw_value::{Entries, RawMap};
+use super::tree::value::Map;
 
 /// The values of a document. They also differ if a number or boolean is written in another way.
 #[derive(Clone, Default)]

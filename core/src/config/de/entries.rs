@@ -14,7 +14,7 @@ use serde::forward_to_deserialize_any;
 
 use super::{Asked, Kind, Mismatch, Node, Recorder, fields};
 use crate::base::escape::escape;
-use crate::config::raw_value::{EntriesIter, RawMap, RawValue};
+use crate::config::tree::raw_value::{EntriesIter, RawMap, RawValue};
 
 pub(super) struct Entries<'de> {
     /// The maps being read, the innermost last, each with the path that leads to it.

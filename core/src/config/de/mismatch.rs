@@ -5,8 +5,8 @@ use std::fmt;
 use serde::de::{Expected, Unexpected};
 
 use crate::base::secrets::is_secret_name;
-use crate::config::path::{Path, Step};
-use crate::config::value::{Map, Value};
+use crate::config::tree::path::{Path, Step};
+use crate::config::tree::value::{Map, Value};
 
 const MASK: &str = "***";
 /// Stands for the mask while inputs are replaced. It is one character, so no input can make it grow.

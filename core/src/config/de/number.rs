@@ -1,6 +1,6 @@
 //! Reads numbers and booleans from strings, and integers from floats.
 
-use crate::config::value::Value;
+use crate::config::tree::value::Value;
 use crate::config::yaml::is_long_integer;
 
 /// Accepts the words of Go's `strconv.ParseBool`, which the Go package go-core/etcd uses for environment variables, and

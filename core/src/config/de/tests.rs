@@ -4,7 +4,7 @@ use std::net::IpAddr;
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 
-use crate::config::flatten::unflatten;
+use crate::config::tree::flatten::unflatten;
 use crate::config::{Document, Value};
 
 fn read<T: DeserializeOwned>(json: &str) -> Result<T, String> {

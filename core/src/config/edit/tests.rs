@@ -1,8 +1,8 @@
 use proptest::prelude::*;
 
 use super::*;
-use crate::config::change::tests::apply;
-use crate::config::letter_case::NAMES_READ;
+use crate::config::tree::change::tests::apply;
+use crate::config::tree::letter_case::NAMES_READ;
 use crate::config::yaml;
 
 fn map(text: &str) -> Map {

@@ -5,9 +5,9 @@
 
 use std::fmt::Write;
 
-use crate::config::flatten::MAX_DEPTH;
-use crate::config::letter_case::lower;
-use crate::config::raw_value::RawValue;
+use crate::config::tree::flatten::MAX_DEPTH;
+use crate::config::tree::letter_case::lower;
+use crate::config::tree::raw_value::RawValue;
 use crate::config::yaml;
 
 pub(super) const COMMENT_START: &str = " # [";

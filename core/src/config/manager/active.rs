@@ -5,10 +5,10 @@ use std::sync::{Arc, OnceLock};
 use super::layers::Generation;
 use super::reading::Reading;
 use super::setup::{RustType, Settings};
-use crate::config::declared_names::Names;
 use crate::config::document::Document;
-use crate::config::raw_value::RawMap;
-use crate::config::value::Map;
+use crate::config::tree::declared_names::Names;
+use crate::config::tree::raw_value::RawMap;
+use crate::config::tree::value::Map;
 
 /// The names of the operations in errors.
 pub(super) const READ: &str = "config.read";

@@ -17,10 +17,10 @@ use self::forms::Forms;
 use super::layers::Stack;
 use super::merge::merge;
 use crate::config::de::{self, Asked, Cause, Mismatch, Visit};
-use crate::config::letter_case::resolve_key;
-use crate::config::path::Path;
-use crate::config::raw_value::{RawMap, RawValue};
-use crate::config::value::Value;
+use crate::config::tree::letter_case::resolve_key;
+use crate::config::tree::path::Path;
+use crate::config::tree::raw_value::{RawMap, RawValue};
+use crate::config::tree::value::Value;
 
 /// How many values the type may get in all attempts together, and the limits of the number of attempts.
 const MAX_VALUES: usize = 1_000_000;

@@ -3,10 +3,10 @@
 //! `set` and `unset` of the section must change them too, or they would override the result.
 
 use super::merge::{merge, with_key_spelling_of};
-use crate::config::declared_names::Names;
-use crate::config::letter_case::Matching;
-use crate::config::path::{KeyIndex, Node, Path, value_at};
-use crate::config::raw_value::{Entries, RawMap, RawValue};
+use crate::config::tree::declared_names::Names;
+use crate::config::tree::letter_case::Matching;
+use crate::config::tree::path::{KeyIndex, Node, Path, value_at};
+use crate::config::tree::raw_value::{Entries, RawMap, RawValue};
 
 /// An entry of a document whose keys have all the names of a section's path, but divided in another way.
 struct Part {

@@ -11,11 +11,11 @@ use serde::de::DeserializeOwned;
 
 use super::fields::{Field, Kind};
 use super::setup::Settings;
-use crate::config::change::difference;
 use crate::config::de::{self, Asked, Cause, Mismatch, Visit};
 use crate::config::document::Document;
-use crate::config::raw_value::{RawMap, RawValue, Variant};
-use crate::config::value::{Map, Value};
+use crate::config::tree::change::difference;
+use crate::config::tree::raw_value::{RawMap, RawValue, Variant};
+use crate::config::tree::value::{Map, Value};
 
 /// The keys that lead to a map in the defaults.
 pub(super) type Path = Vec<String>;

@@ -7,10 +7,10 @@ use super::fields::Field;
 use super::merge::{merge_into, with_key_spelling_of};
 use crate::base::error::{Error, Result};
 use crate::config::de::{DURATION_ADVICE, DURATION_FIELDS};
-use crate::config::declared_names::Names;
-use crate::config::letter_case::normalize_name;
-use crate::config::path::Path;
-use crate::config::raw_value::{RawMap, RawValue};
+use crate::config::tree::declared_names::Names;
+use crate::config::tree::letter_case::normalize_name;
+use crate::config::tree::path::Path;
+use crate::config::tree::raw_value::{RawMap, RawValue};
 
 /// The values of environment variables, or of command-line flags.
 #[derive(Clone, Debug, Default, PartialEq)]

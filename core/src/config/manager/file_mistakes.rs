@@ -11,11 +11,11 @@ use super::shared_state::SharedState;
 use super::spellings::{self, Pair};
 use super::unused_names::{Slip, UnusedNames};
 use crate::base::escape::escape;
-use crate::config::letter_case::Matching;
-use crate::config::path::{KeyIndex, Node, Path, value_at};
-use crate::config::raw_value::{PartlyRead, RawMap};
 use crate::config::source::Source;
-use crate::config::value::Map;
+use crate::config::tree::letter_case::Matching;
+use crate::config::tree::path::{KeyIndex, Node, Path, value_at};
+use crate::config::tree::raw_value::{PartlyRead, RawMap};
+use crate::config::tree::value::Map;
 
 impl<V: Clone> SharedState<V> {
     /// Logs the new warnings about the files among `documents`, each with the index of its source. `accepted` is what

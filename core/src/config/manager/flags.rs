@@ -9,11 +9,11 @@ use super::fields::{Conversion, Field, Kind};
 use crate::base::duration::parse_duration;
 use crate::base::error::{Error, Result};
 use crate::base::secrets::{may_contain_password, may_lead_to_secret};
-use crate::config::json;
-use crate::config::letter_case::{Matching, resolve};
-use crate::config::path::Path;
-use crate::config::raw_value::RawValue;
-use crate::config::value::Value;
+use crate::config::tree::json;
+use crate::config::tree::letter_case::{Matching, resolve};
+use crate::config::tree::path::Path;
+use crate::config::tree::raw_value::RawValue;
+use crate::config::tree::value::Value;
 
 const OP: &str = "config.flags";
 

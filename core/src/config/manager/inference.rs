@@ -11,15 +11,15 @@ use super::layers::foreign_changes::ForeignChanges;
 use super::setup::Settings;
 use super::upper_values::FormerValues;
 use crate::base::error::{Error, ErrorKind, Result};
-use crate::config::change::{Change, difference, set};
-use crate::config::declared_names::Names;
 use crate::config::edit::{
     Edit, LeafEdit, READ_OR_SET, Written, find, find_with, leaf_edits, unconditional_leaf_edits,
     without_upper_layer_values,
 };
-use crate::config::path::{KeyIndex, Path, value_at};
-use crate::config::raw_value::{RawMap, RawValue};
-use crate::config::value::{Map, Value};
+use crate::config::tree::change::{Change, difference, set};
+use crate::config::tree::declared_names::Names;
+use crate::config::tree::path::{KeyIndex, Path, value_at};
+use crate::config::tree::raw_value::{RawMap, RawValue};
+use crate::config::tree::value::{Map, Value};
 
 /// The layers as they are when a program writes.
 pub(super) struct CurrentLayers {

@@ -4,11 +4,11 @@ use serde::Deserialize;
 
 use super::merge::with_key_spelling_of;
 use crate::config::de::Node;
-use crate::config::declared_names::Names;
-use crate::config::path::{KeyIndex, Path, PathList};
-use crate::config::raw_value::{Entries, RawMap, RawValue, default_for_any_item};
-use crate::config::value::{Map, Value};
-use crate::config::value_kind::ValueKind;
+use crate::config::tree::declared_names::Names;
+use crate::config::tree::path::{KeyIndex, Path, PathList};
+use crate::config::tree::raw_value::{Entries, RawMap, RawValue, default_for_any_item};
+use crate::config::tree::value::{Map, Value};
+use crate::config::tree::value_kind::ValueKind;
 
 /// The values whose type differs from that of their default, each as `path: expected …, found …`.
 #[derive(Debug, Default, PartialEq)]

@@ -5,9 +5,9 @@ use std::collections::BTreeMap;
 
 use super::layers::Stack;
 use super::merge::{MAX_SPELLINGS, with_key_spelling_of};
-use crate::config::letter_case::{Matching, normalize_name};
-use crate::config::path::{Node, Path, value_at};
-use crate::config::raw_value::{Entries, RawMap};
+use crate::config::tree::letter_case::{Matching, normalize_name};
+use crate::config::tree::path::{Node, Path, value_at};
+use crate::config::tree::raw_value::{Entries, RawMap};
 
 pub(super) const MAX_WARNINGS: usize = 100;
 

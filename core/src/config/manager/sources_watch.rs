@@ -16,8 +16,8 @@ use super::shared_state::SharedState;
 use super::source_state::SourceState;
 use crate::base::error::{Error, ErrorKind, Result};
 use crate::base::escape::escape;
-use crate::config::raw_value::RawMap;
 use crate::config::source::SourceWatch;
+use crate::config::tree::raw_value::RawMap;
 
 const OP: &str = "config.watch";
 

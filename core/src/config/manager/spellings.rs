@@ -7,12 +7,12 @@ use std::collections::BTreeMap;
 
 use super::merge::MAX_SPELLINGS;
 use super::similar_names::MAX_WARNINGS;
-use crate::config::declared_names::Names;
-use crate::config::flatten::MAX_DEPTH;
-use crate::config::letter_case::{Matching, NameRule, normalize_name};
-use crate::config::path::{KeyIndex, Node, Path};
-use crate::config::raw_value::{Entries, RawMap, RawValue};
-use crate::config::value::Map;
+use crate::config::tree::declared_names::Names;
+use crate::config::tree::flatten::MAX_DEPTH;
+use crate::config::tree::letter_case::{Matching, NameRule, normalize_name};
+use crate::config::tree::path::{KeyIndex, Node, Path};
+use crate::config::tree::raw_value::{Entries, RawMap, RawValue};
+use crate::config::tree::value::Map;
 
 /// The keys of two entries of a file that set the same field.
 pub(super) type Pair = [Vec<String>; 2];

@@ -8,12 +8,12 @@ use super::kinds::{has_only_fields, paths_without_field};
 use super::merge::with_key_spelling_of;
 use super::setup::Settings;
 use super::similar_names::MAX_WARNINGS;
-use crate::config::declared_names::Names;
-use crate::config::key_map::KeyMap;
-use crate::config::letter_case::{Matching, normalize_name};
-use crate::config::path::{KeyIndex, Node, Path, value_at};
-use crate::config::raw_value::{Entries, RawMap, RawValue};
-use crate::config::value::{Map, Value};
+use crate::config::tree::declared_names::Names;
+use crate::config::tree::key_map::KeyMap;
+use crate::config::tree::letter_case::{Matching, normalize_name};
+use crate::config::tree::path::{KeyIndex, Node, Path, value_at};
+use crate::config::tree::raw_value::{Entries, RawMap, RawValue};
+use crate::config::tree::value::{Map, Value};
 
 /// How many unused names are compared with the fields around them.
 const MAX_COMPARED_NAMES: usize = 1000;

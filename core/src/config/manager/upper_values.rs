@@ -9,12 +9,12 @@ use std::rc::Rc;
 use super::setup::Settings;
 use crate::base::error::{Error, Result};
 use crate::base::secrets::{contains_password, is_name_of_secrets, is_secret_name};
-use crate::config::change::Change;
 use crate::config::edit::OP as WRITE_OP;
-use crate::config::json;
-use crate::config::letter_case::normalize_name;
-use crate::config::path::{Path, value_at};
-use crate::config::value::{Map, Value};
+use crate::config::tree::change::Change;
+use crate::config::tree::json;
+use crate::config::tree::letter_case::normalize_name;
+use crate::config::tree::path::{Path, value_at};
+use crate::config::tree::value::{Map, Value};
 
 /// How many former values are remembered.
 const MAX_FORMER_VALUES: usize = 256;

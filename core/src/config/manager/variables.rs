@@ -11,9 +11,9 @@ use super::environment::{Environment, is_set_by_kubernetes, refusal, variable_pr
 use super::fields::{Kind, variable};
 use crate::base::error::Result;
 use crate::config::de::{self, Asked, DURATION_FIELDS};
-use crate::config::letter_case::resolve;
-use crate::config::raw_value::{RawMap, RawValue};
-use crate::config::value::Value;
+use crate::config::tree::letter_case::resolve;
+use crate::config::tree::raw_value::{RawMap, RawValue};
+use crate::config::tree::value::Value;
 
 /// How many documents the type gets for one variable. Nested maps allow very many splits of a long name.
 const MAX_PROBES: usize = 200;

@@ -2,8 +2,8 @@
 
 use std::fmt::Write;
 
-use crate::config::raw_value::RawValue;
-use crate::config::value::Value;
+use crate::config::tree::raw_value::RawValue;
+use crate::config::tree::value::Value;
 
 /// Longer keys, in bytes, are written as `? key : value`, because YAML requires it above about this length.
 const LONGEST_SIMPLE_KEY: usize = 1000;

@@ -1,8 +1,8 @@
 use proptest::prelude::*;
 
 use super::*;
-use crate::config::value::Value;
-use crate::config::value::tests::{any_text, any_value};
+use crate::config::tree::value::Value;
+use crate::config::tree::value::tests::{any_text, any_value};
 use crate::config::yaml::write_inline;
 
 proptest! {

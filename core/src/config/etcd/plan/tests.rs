@@ -3,8 +3,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use proptest::prelude::*;
 
 use super::*;
-use crate::config::value::tests::any_value;
-use crate::config::value::{Map, Value};
+use crate::config::tree::value::tests::any_value;
+use crate::config::tree::value::{Map, Value};
 use crate::config::yaml::write_inline;
 use crate::protocol::kv_client::KeyValue;
 use crate::transport::wire::{self, CompareResult, CompareTarget, CompareValue, Operation, TxnRequest};

@@ -4,8 +4,8 @@ use std::time::Duration;
 
 use super::*;
 use crate::config::source::Source;
-use crate::config::value::Map;
-use crate::config::value::Value;
+use crate::config::tree::value::Map;
+use crate::config::tree::value::Value;
 
 fn watch() -> FileWatch {
     FileWatch::new(FileSource::new("/nowhere", "test").unwrap())

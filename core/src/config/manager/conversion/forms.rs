@@ -5,10 +5,10 @@
 
 use super::Conversion;
 use crate::config::de::{Cause, Mismatch, Visit};
-use crate::config::json;
 use crate::config::manager::fields::Kind;
-use crate::config::raw_value::{RawMap, RawValue};
-use crate::config::value::Value;
+use crate::config::tree::json;
+use crate::config::tree::raw_value::{RawMap, RawValue};
+use crate::config::tree::value::Value;
 
 /// The forms of one value.
 pub(super) struct Forms {

@@ -1,6 +1,6 @@
 use super::*;
 use crate::config::manager::merge::tests::map;
-use crate::config::value::Map;
+use crate::config::tree::value::Map;
 
 const DEFAULTS: &str = "{server: {port: 1, log-level: info, tls: false}, ratio: 0.5, hosts: [a], labels: {}, \
                         maxConnections: 1, note: null, big: 18446744073709551615}";

@@ -7,8 +7,8 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use crate::config::edit::leaf_edits;
-use crate::config::path::value_at;
-use crate::config::value::Map;
+use crate::config::tree::path::value_at;
+use crate::config::tree::value::Map;
 
 /// With more paths than this, all count as changed.
 const MAX_PATHS: usize = 10_000;

@@ -4,9 +4,9 @@
 //! Without a type nothing tells them apart, so both are refused.
 
 use super::{Level, dotted_under, has_no_values};
-use crate::config::letter_case::normalize_name;
-use crate::config::path::{Node, Path};
-use crate::config::raw_value::{Move, RawMap, RawValue};
+use crate::config::tree::letter_case::normalize_name;
+use crate::config::tree::path::{Node, Path};
+use crate::config::tree::raw_value::{Move, RawMap, RawValue};
 
 impl Level<'_, '_> {
     /// Whether `value` is a map whose exact name `key` was split, with a map as the result that no lower layer has.

@@ -3,8 +3,8 @@ use std::collections::BTreeMap;
 use proptest::prelude::*;
 
 use super::*;
-use crate::config::raw_value::Variant;
-use crate::config::value::Map;
+use crate::config::tree::raw_value::Variant;
+use crate::config::tree::value::Map;
 use crate::config::yaml;
 
 /// Parses a document from YAML, keeping the text in which each value was written.

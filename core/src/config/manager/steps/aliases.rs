@@ -4,8 +4,8 @@ use crate::config::document::Document;
 use crate::config::manager::candidate::Candidate;
 use crate::config::manager::merge::merge_into;
 use crate::config::manager::origins::merged_with_layers;
-use crate::config::path::value_at;
-use crate::config::raw_value::{RawMap, RawValue};
+use crate::config::tree::path::value_at;
+use crate::config::tree::raw_value::{RawMap, RawValue};
 
 impl<V> Candidate<V> {
     /// Merges the values that different layers have set under different names of one field. `merged` is the candidate's

@@ -5,9 +5,9 @@ use std::ops::Range;
 
 use super::align::{self, Step};
 use super::slots::{Slot, slots};
-use crate::config::path::Node as _;
-use crate::config::raw_value::{Entries, RawValue};
-use crate::config::value::Value;
+use crate::config::tree::path::Node as _;
+use crate::config::tree::raw_value::{Entries, RawValue};
+use crate::config::tree::value::Value;
 use crate::config::yaml::decode;
 use crate::config::yaml::layout::Layout;
 use crate::config::yaml::read::{Kind, MAX_BYTES, Node, Tree};

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use super::EditError;
 use super::editor::Editor;
 use super::slots::Slot;
-use crate::config::raw_value::Entries;
+use crate::config::tree::raw_value::Entries;
 use crate::config::yaml::read::{Kind, MAX_NODES, Node, Tree};
 
 /// What an edit does if a change would also reach values that are to stay.

@@ -1,10 +1,10 @@
 use proptest::prelude::*;
 
 use super::*;
-use crate::config::change;
 use crate::config::document::Document;
-use crate::config::value::Map;
-use crate::config::value::tests::any_text;
+use crate::config::tree::change;
+use crate::config::tree::value::Map;
+use crate::config::tree::value::tests::any_text;
 use crate::config::yaml::parse;
 use crate::config::yaml::write::write_inline;
 

@@ -21,7 +21,7 @@ pub(crate) fn difference(old: &Map, new: &Map) -> Vec<Change> {
 }
 
 /// The [`difference`] that these changes make to `map`. Copies only the entries that they touch.
-pub(super) fn effective_changes(map: &Map, changes: &[Change]) -> Vec<Change> {
+pub(crate) fn effective_changes(map: &Map, changes: &[Change]) -> Vec<Change> {
     let old = touched_part(map, changes.iter().map(|change| change.path.as_slice()).collect());
     let mut new = old.clone();
     changes.iter().for_each(|change| set(&mut new, &change.path, change.value.as_ref()));
@@ -65,7 +65,7 @@ fn collect_changes(path: &mut Vec<String>, old: &Map, new: &Map, changes: &mut V
 }
 
 /// Sets or removes the value at a path. Maps on the way to a new value are created.
-pub(super) fn set(map: &mut Map, path: &[String], value: Option<&Value>) {
+pub(crate) fn set(map: &mut Map, path: &[String], value: Option<&Value>) {
     let Some((key, rest)) = path.split_first() else { return };
     match (map.get_mut(key), value) {
         (_, Some(value)) if rest.is_empty() => drop(map.insert(key.clone(), value.clone())),
@@ -81,4 +81,4 @@ pub(super) fn set(map: &mut Map, path: &[String], value: Option<&Value>) {
 }
 
 #[cfg(test)]
-pub(super) mod tests;
+pub(crate) mod tests;

@@ -7,8 +7,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::MAX_DEPTH;
-use crate::config::letter_case::lower;
-use crate::config::raw_value::{RawMap, RawValue};
+use crate::config::tree::letter_case::lower;
+use crate::config::tree::raw_value::{RawMap, RawValue};
 
 /// The keys that a path is read as, unless the leaf has a name: its parts. A path with an empty part or too many parts
 /// is one key.

@@ -2,7 +2,7 @@ use proptest::prelude::*;
 
 use super::*;
 use crate::base::error::ErrorKind;
-use crate::config::value::tests::any_document;
+use crate::config::tree::value::tests::any_document;
 
 /// Returns the document that is read from leaves.
 fn read(leaves: &Leaves) -> Map {

@@ -21,7 +21,7 @@ pub(crate) fn parse(json: &str) -> Result<Value, serde_json::Error> {
 
 /// The text of a JSON object, with spaces in place of its `//` and `/* */` comments. None if it has no comments, or if
 /// it is not a JSON object apart from them and from trailing commas: in YAML, `{path: /*}` has no comment.
-pub(super) fn without_comments(text: &str) -> Option<String> {
+pub(crate) fn without_comments(text: &str) -> Option<String> {
     let blanked = blank_comments(text, false).filter(|blanked| blanked != text)?;
     serde_json::from_str::<IgnoredAny>(blank_comments(&blanked, true)?.trim_start_matches('\u{feff}')).ok()?;
     Some(blanked)

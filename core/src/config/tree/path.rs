@@ -18,14 +18,14 @@ use crate::base::secrets::{contains_password, is_secret_name};
 
 /// The steps from the top of a document to a value. `Debug` prints it in quotes.
 #[derive(Clone, Default, PartialEq, Eq)]
-pub(crate) struct Path(pub(super) Vec<Step>);
+pub(crate) struct Path(pub(crate) Vec<Step>);
 
 /// The key of a map, or the index of an item.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) struct Step {
-    pub(super) name: String,
+pub(crate) struct Step {
+    pub(crate) name: String,
     /// Whether it is in brackets, and so no key. Other digits are an index if they meet a list.
-    pub(super) is_index: bool,
+    pub(crate) is_index: bool,
 }
 
 impl Path {
@@ -100,7 +100,7 @@ fn plain_name(text: &str) -> Part<'_> {
 }
 
 /// The name, and the indexes after it, the last one first. `[-1]` is an index too, although it selects no item.
-pub(super) fn split_indexes(mut text: &str) -> (&str, Vec<&str>) {
+pub(crate) fn split_indexes(mut text: &str) -> (&str, Vec<&str>) {
     let mut indexes = Vec::new();
     while let Some((before, digits)) = text.strip_suffix(']').and_then(|text| text.rsplit_once('['))
         && index(digits.strip_prefix('-').unwrap_or(digits)).is_some()
@@ -112,7 +112,7 @@ pub(super) fn split_indexes(mut text: &str) -> (&str, Vec<&str>) {
 }
 
 /// The item of a list that a name selects.
-pub(super) fn index(name: &str) -> Option<usize> {
+pub(crate) fn index(name: &str) -> Option<usize> {
     name.parse().ok().filter(|_| !name.starts_with('+'))
 }
 

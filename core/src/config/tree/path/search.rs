@@ -7,9 +7,9 @@ use std::cmp::Reverse;
 
 use super::key_index::KeyIndex;
 use super::{Path, index};
-use crate::config::key_map::KeyMap;
-use crate::config::letter_case::{Matching, NameRule};
-use crate::config::value::{Map, Value};
+use crate::config::tree::key_map::KeyMap;
+use crate::config::tree::letter_case::{Matching, NameRule};
+use crate::config::tree::value::{Map, Value};
 
 /// A value of a document, with or without its written form.
 pub(crate) trait Node: Sized {

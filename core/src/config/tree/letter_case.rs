@@ -41,7 +41,7 @@ pub(crate) fn is_joined_form_of(joined: &str, name: &str) -> bool {
 #[cfg(test)]
 thread_local! {
     /// How many names this thread has compared or normalized. Tests of complexity count this instead of time.
-    pub(super) static NAMES_READ: std::cell::Cell<usize> = const { std::cell::Cell::new(0) };
+    pub(crate) static NAMES_READ: std::cell::Cell<usize> = const { std::cell::Cell::new(0) };
 }
 
 /// Which names are the same.

@@ -8,8 +8,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::json;
 use super::letter_case::normalize_name;
-use super::report::digest;
 use super::value::{Map, Value};
+use crate::config::report::digest;
 
 /// The fields that identify an item, if no two items have the same value there. The first such field is used.
 const KEY_FIELDS: [&str; 2] = [".id", ".name"];
@@ -21,16 +21,16 @@ const MAX_PAIRS: usize = 250_000;
 const MAX_PATH_BYTES: usize = 128;
 
 /// Which item of a changed list was which item before.
-pub(super) struct Origins {
+pub(crate) struct Origins {
     /// For each item, its index before the change.
-    pub(super) origins: Vec<Option<usize>>,
+    pub(crate) origins: Vec<Option<usize>>,
     /// The indexes before the change that no item has.
-    pub(super) unmatched: BTreeSet<usize>,
+    pub(crate) unmatched: BTreeSet<usize>,
 }
 
 impl Origins {
     /// Matches the items that are equal, that keep their identity, or of which one field has changed in place.
-    pub(super) fn certain(items: &[Value], before: &[Value]) -> Self {
+    pub(crate) fn certain(items: &[Value], before: &[Value]) -> Self {
         let mut matching = Self { origins: vec![None; items.len()], unmatched: (0..before.len()).collect() };
         matching.match_equal(items, before);
         if matching.unmatched.is_empty() || !matching.origins.contains(&None) {
@@ -102,7 +102,7 @@ impl Origins {
 
 /// For each item, the index in `before` of the item that it most likely was. With `finds_copies`, several items may
 /// have the same.
-pub(super) fn guess_origins(items: &[Value], before: &[Value], finds_copies: bool) -> Vec<Option<usize>> {
+pub(crate) fn guess_origins(items: &[Value], before: &[Value], finds_copies: bool) -> Vec<Option<usize>> {
     let mut matching = Origins::certain(items, before);
     let open: Vec<_> = (0..items.len()).filter(|at| matching.origins[*at].is_none()).collect();
     let similarity = |at: usize, from: usize| match (&items[at], &before[from]) {
@@ -162,7 +162,7 @@ fn unique<K: Ord>(pairs: impl Iterator<Item = (K, usize)>) -> BTreeMap<K, usize>
 }
 
 /// An item and all values inside it, with their normalized paths. `[]` stands for any item of a list.
-pub(super) fn nodes(item: &Value) -> Vec<(String, &Value)> {
+pub(crate) fn nodes(item: &Value) -> Vec<(String, &Value)> {
     let (mut found, mut next) = (vec![(String::new(), item)], 0);
     while let Some((path, value)) = found.get(next).cloned() {
         match value {
@@ -176,7 +176,7 @@ pub(super) fn nodes(item: &Value) -> Vec<(String, &Value)> {
 }
 
 /// The path that [`nodes`] gives to an entry of the map at `path`.
-pub(super) fn path_below(path: &str, key: &str) -> String {
+pub(crate) fn path_below(path: &str, key: &str) -> String {
     let path = format!("{path}.{}", normalize_name(key));
     if path.len() <= MAX_PATH_BYTES {
         return path;
@@ -185,7 +185,7 @@ pub(super) fn path_below(path: &str, key: &str) -> String {
 }
 
 /// The scalars of an item that are not inside a list.
-pub(super) fn scalars(item: &Value) -> BTreeMap<String, String> {
+pub(crate) fn scalars(item: &Value) -> BTreeMap<String, String> {
     let is_scalar =
         |path: &str, value: &Value| !path.contains("[]") && !matches!(value, Value::Map(_) | Value::List(_));
     let scalars = nodes(item).into_iter().filter(|(path, value)| is_scalar(path, value));
@@ -193,7 +193,7 @@ pub(super) fn scalars(item: &Value) -> BTreeMap<String, String> {
 }
 
 /// The old and new positions of the most items that keep their order: the longest increasing subsequence.
-pub(super) fn in_order(origins: &[Option<usize>]) -> Vec<(usize, usize)> {
+pub(crate) fn in_order(origins: &[Option<usize>]) -> Vec<(usize, usize)> {
     // The last pair of the best sequence of each length, and the pair before each new position.
     let (mut ends, mut previous) = (Vec::<(usize, usize)>::new(), vec![None; origins.len()]);
     for (at, to) in origins.iter().zip(0..).filter_map(|(at, to)| Some(((*at)?, to))) {

@@ -1,7 +1,7 @@
 use proptest::prelude::*;
 
 use super::*;
-use crate::config::value::tests::any_document;
+use crate::config::tree::value::tests::any_document;
 
 proptest! {
     #[test]
