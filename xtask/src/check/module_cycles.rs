@@ -16,7 +16,7 @@ use gocore_etcd_release::paths::workspace;
 /// The folders of the crates that are checked.
 const CRATES: &[&str] = &["core", "cli", "ffi"];
 
-/// The modules of two folders of the core, from the lowest layer to the highest. Each may use only lower layers, so
+/// The modules of some folders of the core, from the lowest layer to the highest. Each may use only lower layers, so
 /// those of one layer, such as the capabilities, do not use each other.
 const LAYERS: &[(&str, &str)] = &[
     (
@@ -29,6 +29,7 @@ const LAYERS: &[(&str, &str)] = &[
         "https timing wire < http2 < error_class server_features token < identity < endpoints < routing < handle \
           < known_cause < unary < streams < upkeep < connect",
     ),
+    ("config::manager", "merge < fields < setup < layers < mistakes < write < engine < typed"),
 ];
 
 /// The names from the crate's root to a module or an item.
