@@ -6,6 +6,8 @@
 //! the child: calls return WrongContext, and dropping a handle leaks it, because its resources belong to the parent.
 //! New handles work.
 
+pub(super) mod per_process;
+
 use std::mem::ManuallyDrop;
 use std::ops::Deref;
 use std::sync::atomic::{AtomicU64, Ordering};

@@ -14,7 +14,7 @@ use tracing::span::{Attributes, Id, Record};
 use tracing::subscriber::{Interest, Subscriber, set_global_default};
 use tracing::{Event, Level, Metadata};
 
-use super::per_process::PerProcess;
+use super::fork::per_process::PerProcess;
 use super::queue::RingBuffer;
 
 use crate::base::escape::{escape, escape_char};

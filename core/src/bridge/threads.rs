@@ -4,12 +4,14 @@
 //! program. A thread that ends while no client is being closed detaches itself, because ThreadSanitizer reports one that
 //! has exited and was never joined.
 
+pub(super) mod thread_sanitizer;
+
 use std::sync::Mutex;
 use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 use std::{io, mem, thread};
 
-use super::per_process::PerProcess;
+use super::fork::per_process::PerProcess;
 use super::signal_mask::{BlockedSignals, allow_signals, mark_library_thread};
 use crate::base::sync::locked;
 

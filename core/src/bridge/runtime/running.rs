@@ -18,7 +18,7 @@ use crate::base::error::{Error, ErrorKind, Result};
 use crate::base::sync::locked;
 use crate::base::tasks::handle;
 use crate::base::time::Deadline;
-use crate::bridge::per_process::PerProcess;
+use crate::bridge::fork::per_process::PerProcess;
 use crate::bridge::signal_mask::{BlockedSignals, allow_signals};
 use crate::bridge::threads::spawn_thread_without_signals;
 

@@ -4,7 +4,7 @@
 use std::ptr;
 use std::sync::atomic::{AtomicPtr, Ordering};
 
-use super::fork::ForkGeneration;
+use super::ForkGeneration;
 
 /// A value that is created again in each process that uses it.
 #[derive(Debug)]
