@@ -4,6 +4,7 @@ import asyncio
 import contextlib
 import contextvars
 import threading
+import time
 from concurrent.futures import ThreadPoolExecutor
 from functools import partial
 
@@ -117,6 +118,23 @@ client.close()
     assert (code, stdout) == (0, ""), stderr
     assert other_client.contenders("k")
     assert not other_client.contenders("plain")
+
+
+def test_closing_waits_for_the_block_of_a_daemon_thread(client, other_client):
+    started, seen = threading.Event(), []
+
+    def work():
+        with contextlib.suppress(ClosedError), client.lock("k") as lock:
+            started.set()
+            lock.wait_lost()
+            time.sleep(SHORT_WAIT)
+            seen.extend(each.token == lock.token for each in other_client.contenders("k"))
+
+    threading.Thread(target=work, daemon=True).start()
+    assert started.wait(60)
+    client.close()
+    assert seen == [True]
+    assert not other_client.contenders("k")
 
 
 def swallow(call, *args):
@@ -249,7 +267,8 @@ NOT_AWAITED = {
     "a signal handler": "signal.signal(signal.SIGTERM, lambda *_: client.close())\n"
     "with suppress(ClosedError), client.lock('k'): signal.raise_signal(signal.SIGTERM)",
     "the calling task": "asyncio.run(close_in_block())",
-    "a daemon thread": "hold(client.lock('k'), daemon=True); client.close()",
+    "a daemon thread at the exit": "hold(client.lock('k'), daemon=True); sys.exit()",
+    "a daemon thread in atexit": "hold(client.lock('k'), daemon=True); atexit.register(client.close); sys.exit()",
     "the exit": "lock = client.lock('k').__enter__()",
     "a released lock": "hold(lock := client.lock('k')); lock.unlock(); client.close()",
     "a lost lock": "hold(lock := client.lock('k')); client.kv.delete(client.below('locks'))\n"
@@ -257,7 +276,7 @@ NOT_AWAITED = {
 }
 
 PROGRAM = """
-import asyncio, signal, threading
+import asyncio, atexit, signal, sys, threading
 from contextlib import suppress
 from gocore_etcd import Client, ClosedError, aio
 

@@ -169,8 +169,8 @@ class ClientBase:
 
     def _add_work(self, work: Work) -> None:
         self._running_work.add(work)
-        # `close` may have just looked for the work of daemon threads.
-        if self._closing and not work.has_lasting_thread():
+        # The program's exit may have just ended all work that it found.
+        if self._closing and self._process.is_exiting:
             work.guard.end()
 
     def _close_call(self, timeout: Timeout) -> Call[None]:

@@ -24,12 +24,10 @@ def current_task() -> Task[Any] | None:
     return sys.modules["asyncio"].current_task() if running_loop is not None and running_loop() is not None else None
 
 
-def _is_thread_of_parent(thread: threading.Thread) -> bool:
-    """Whether `threading` takes this thread for a daemon of the parent, whose identifier it got after a bare fork."""
-    if not thread.daemon or thread is threading.main_thread():
-        return False
-    native_id = getattr(thread, "native_id", None)
-    return native_id is not None and native_id != threading.get_native_id()
+def _is_in_exit_handler() -> bool:
+    """Whether the caller is the main thread after the program's end, as in a function of `atexit`."""
+    main = threading.main_thread()
+    return threading.get_ident() == main.ident and not main.is_alive()
 
 
 class Work:
@@ -46,8 +44,7 @@ class Work:
         self._task = None if task is None else weakref.ref(task)
         self.thread_id = threading.get_ident()
         # `threading` knows nothing about greenlets and the threads of a server in C, and calls them all daemons.
-        is_unknown = isinstance(thread, threading._DummyThread) or _is_thread_of_parent(thread)  # noqa: SLF001
-        self._thread = None if is_unknown else thread
+        self._thread = None if isinstance(thread, threading._DummyThread) else thread  # noqa: SLF001
 
     def end(self) -> None:
         """Record that it is done."""
@@ -58,19 +55,20 @@ class Work:
         """Whether this task has begun it."""
         return self._task is not None and self._task() is task
 
-    def has_lasting_thread(self) -> bool:
-        """Whether its thread runs and is no daemon. An unknown thread, such as a greenlet, counts as lasting."""
-        return self._thread is None or (not self._thread.daemon and self._thread.is_alive())
+    def _has_lasting_thread(self) -> bool:
+        """Whether its thread runs, and is not about to end with the program. An unknown thread counts as lasting."""
+        thread = self._thread
+        return thread is None or (thread.is_alive() and not (thread.daemon and _is_in_exit_handler()))
 
     def can_be_awaited(self) -> bool:
         """Whether the caller can expect it to end while it waits."""
         is_on_this_thread = self.thread_id == threading.get_ident()
         if self._task is None:
-            return not is_on_this_thread and self.has_lasting_thread()
+            return not is_on_this_thread and self._has_lasting_thread()
         task = self._task()
         if task is None or task.done() or task is current_task() or not task.get_loop().is_running():
             return False
-        return is_on_this_thread or self.has_lasting_thread()
+        return is_on_this_thread or self._has_lasting_thread()
 
 
 class RunningWork:
