@@ -13,16 +13,19 @@ use crate::failure::{self, CliResult, Failure};
 pub(crate) const FORWARDED_SIGNALS: [i32; 6] =
     [libc::SIGINT, libc::SIGTERM, libc::SIGHUP, libc::SIGQUIT, libc::SIGUSR1, libc::SIGUSR2];
 
+/// The signals with which a system or a terminal tells a program to end.
+const STOP_SIGNALS: [i32; 4] = [libc::SIGINT, libc::SIGTERM, libc::SIGHUP, libc::SIGQUIT];
+
 /// Whether this program has received SIGINT.
 static IS_INTERRUPTED: AtomicBool = AtomicBool::new(false);
 /// Whether a command runs, and so may handle SIGINT.
 static IS_COMMAND_RUNNING: AtomicBool = AtomicBool::new(false);
 /// Whether the first SIGINT came while no command was running.
 static IS_INTERRUPTED_WITHOUT_COMMAND: AtomicBool = AtomicBool::new(false);
-/// The last SIGINT or SIGTERM that came while a command was running, or 0.
+/// The last stop signal that came while a command was running, or 0.
 static STOP_SIGNAL_OF_COMMAND: AtomicI32 = AtomicI32::new(0);
 
-/// The handler of SIGINT and SIGTERM.
+/// The handler of [`STOP_SIGNALS`].
 extern "C" fn note_stop(signal: i32) {
     let is_command_running = IS_COMMAND_RUNNING.load(Ordering::Relaxed);
     if is_command_running {
@@ -33,7 +36,7 @@ extern "C" fn note_stop(signal: i32) {
     }
 }
 
-/// SIGINT or SIGTERM, if one came while a command was running.
+/// One of [`STOP_SIGNALS`], if it came while a command was running.
 pub(crate) fn stop_signal_of_command() -> Option<i32> {
     Some(STOP_SIGNAL_OF_COMMAND.load(Ordering::Relaxed)).filter(|signal| *signal != 0)
 }
@@ -53,7 +56,7 @@ impl Signals {
         static IS_INSTALLED: AtomicBool = AtomicBool::new(false);
         if !IS_INSTALLED.swap(true, Ordering::Relaxed) {
             // tokio's handler chains to this one. `next` would see the signal too late if the command exits first.
-            for signal in [libc::SIGINT, libc::SIGTERM].into_iter().filter(|signal| !is_ignored(*signal)) {
+            for signal in STOP_SIGNALS.into_iter().filter(|signal| !is_ignored(*signal)) {
                 // SAFETY: the handler only sets atomic flags.
                 unsafe { libc::signal(signal, note_stop as extern "C" fn(i32) as libc::sighandler_t) };
             }

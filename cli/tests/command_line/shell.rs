@@ -137,7 +137,7 @@ impl Shell {
         Job::of(self.interruptible_command(wrapper, arguments).process_group(0).spawn().expect("it starts"))
     }
 
-    /// A command that does not ignore SIGINT and SIGHUP.
+    /// A command that does not ignore SIGINT, SIGQUIT and SIGHUP.
     pub(crate) fn interruptible_command(&self, wrapper: &[&str], arguments: &[&str]) -> Command {
         let mut command = self.wrapped_command(wrapper, arguments);
         // SAFETY: `signal` is async-signal-safe.
@@ -145,6 +145,7 @@ impl Shell {
             // The tests may have been started in the background, or with nohup.
             command.pre_exec(|| {
                 libc::signal(libc::SIGINT, libc::SIG_DFL);
+                libc::signal(libc::SIGQUIT, libc::SIG_DFL);
                 libc::signal(libc::SIGHUP, libc::SIG_DFL);
                 Ok(())
             });
