@@ -8,10 +8,10 @@ use std::time::Duration;
 use gocore_etcd_core::config::{FileSource, Manager};
 use gocore_etcd_core::{Client, ClientConfig, ErrorKind, Range};
 use gocore_etcd_tests::fixtures::client_of;
-use gocore_etcd_tests::{Proxy, Server};
+use gocore_etcd_tests::{Proxy, Server, eventually};
 use serde_json::{Value, json};
 
-use crate::fixtures::{Directory, HandlerCalls, manager, settings};
+use crate::fixtures::{Directory, HandlerCalls, WAIT_TIMEOUT, manager, settings};
 
 #[tokio::test]
 async fn a_program_starts_without_an_optional_overlay_and_adds_it_later() {
@@ -71,6 +71,39 @@ async fn the_file_is_still_watched_when_the_client_of_its_overlay_was_closed() {
     directory.write("server: {port: 2}");
     assert_eq!(reported.next().await, "1 -> 2");
     assert_eq!(manager.last_error().expect("the overlay is closed").kind(), ErrorKind::Closed);
+}
+
+#[tokio::test]
+async fn a_truncated_overlay_keeps_its_values_until_it_is_written_or_deleted() {
+    for next in [Some("{}"), None] {
+        let (base, overlay) = (Directory::with("server: {port: 1}"), Directory::with("server: {port: 2}"));
+        let manager = manager(settings("a", 80)).path(base.path());
+        let manager = manager.overlay(FileSource::new(overlay.path(), "app").expect("a source"));
+        manager.start_watch().await.expect("it starts");
+        let reported = HandlerCalls::of(&manager);
+        overlay.write("");
+        let error = eventually(WAIT_TIMEOUT, "an error", async || manager.last_error()).await;
+        assert!(error.kind() == ErrorKind::NotFound && error.to_string().contains("the file is empty"), "{error}");
+        assert_eq!(manager.get().server.port, 2);
+        match next {
+            Some(text) => overlay.write(text),
+            None => std::fs::remove_file(overlay.path().join("app.yaml")).expect("removed"),
+        }
+        while reported.next().await != "2 -> 1" {}
+        assert!(manager.last_error().is_none());
+    }
+}
+
+#[tokio::test]
+async fn a_blank_overlay_that_had_no_values_is_no_error() {
+    let (base, overlay) = (Directory::with("server: {port: 1}"), Directory::with(""));
+    let manager = manager(settings("a", 80)).path(base.path());
+    let manager = manager.overlay(FileSource::new(overlay.path(), "app").expect("a source"));
+    manager.start_watch().await.expect("it starts");
+    let reported = HandlerCalls::of(&manager);
+    base.write("server: {port: 3}");
+    assert_eq!(reported.next().await, "1 -> 3");
+    assert!(manager.last_error().is_none());
 }
 
 #[tokio::test]
