@@ -2,9 +2,11 @@
 
 use std::fs;
 use std::process::Command;
+use std::time::{Duration, SystemTime};
 
 use gocore_etcd_core::{Client, ClientConfig, TlsConfig};
-use gocore_etcd_tests::{Pki, Server, ServerOptions, needs};
+use gocore_etcd_tests::fixtures::WAIT_TIMEOUT;
+use gocore_etcd_tests::{Pki, Proxy, Server, ServerOptions, eventually, needs};
 use rcgen::{
     BasicConstraints, CertificateParams, CertifiedIssuer, DnType, ExtendedKeyUsagePurpose, IsCa, KeyPair,
     KeyUsagePurpose,
@@ -148,6 +150,23 @@ pub(crate) async fn assert_verdicts(connect: impl AsyncFn(&str, &str) -> Option<
         }
     }
     assert!(deviations.is_empty(), "{}", deviations.join("\n"));
+}
+
+/// A resumed TLS session would never show the certificate again.
+#[tokio::test]
+async fn a_running_client_refuses_an_expired_certificate_at_its_next_connection() {
+    let pki = Pki::new();
+    let server = Server::start(ServerOptions::new().tls(&pki)).await;
+    let proxy = Proxy::start(server.address());
+    let config = ClientConfig::new([proxy.address().to_string()]).tls(TlsConfig::new().ca(pki.ca.cert.as_bytes()));
+    let client = Client::connect(config.request_timeout(Duration::from_secs(2))).await.expect("connected");
+    eventually(WAIT_TIMEOUT, "a read", async || client.kv().get("/key").await.ok()).await;
+    // etcd reads its files at each handshake.
+    let hours_ago = |hours: u64| SystemTime::now() - Duration::from_secs(3600 * hours);
+    pki.renew("server", hours_ago(48)..hours_ago(1));
+    proxy.drop_connections();
+    let refusal = async || client.kv().get("/key").await.err().filter(|error| error.to_string().contains("expired"));
+    eventually(WAIT_TIMEOUT, "the certificate is refused", refusal).await;
 }
 
 #[tokio::test]
