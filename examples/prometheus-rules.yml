@@ -6,6 +6,11 @@ groups:
         for: 1m
         annotations:
           description: Search the program's log for a wrong password, a missing permission or a conflict of ids.
+      - alert: GocoreEtcdHealthCheckFails
+        expr: gocore_etcd_missing{kind="health"} > 0
+        for: 5m
+        annotations:
+          description: Search the program's log for the reason of the health check. Silence this for an instance that you have drained.
       - alert: GocoreEtcdConfigNotApplied
         expr: gocore_etcd_missing{kind="config"} > 0
         for: 1m

@@ -1,11 +1,15 @@
 //! What a program wants and does not have shows in its metrics, and the rules in examples/ alert on real faults.
 
 use std::collections::BTreeSet;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use etcd_client::{DeleteOptions, Permission};
 use gocore_etcd_core::config::Manager;
-use gocore_etcd_core::{Client, ClientConfig, Descriptor, RegisterOptions, Registration, RegistrationState};
+use gocore_etcd_core::{
+    Client, ClientConfig, Descriptor, HealthCheck, RegisterOptions, Registration, RegistrationState,
+};
 use gocore_etcd_tests::fixtures::{WAIT_TIMEOUT, client_of, client_of_user};
 use gocore_etcd_tests::prometheus::Prometheus;
 use gocore_etcd_tests::{Server, eventually, skip_or_fail_in_ci};
@@ -27,6 +31,18 @@ async fn until_missing(client: &Client, expected: [u8; 3]) {
 fn register(client: &Client) -> Registration {
     let options = RegisterOptions::default();
     client.register_in_background(Descriptor::new("api", "1", "127.0.0.1:1"), TTL, options).expect("it starts")
+}
+
+/// An instance whose health check passes while the flag is set.
+async fn register_with_check(client: &Client, is_healthy: &Arc<AtomicBool>) -> Registration {
+    let is_healthy = is_healthy.clone();
+    let check =
+        HealthCheck::new(move || std::future::ready(is_healthy.load(Ordering::Relaxed).then_some(()).ok_or("down")));
+    let check = check.interval(Duration::from_millis(20)).timeout(WAIT_TIMEOUT);
+    client
+        .register_checked(Descriptor::new("api", "checked", "127.0.0.1:2"), TTL, RegisterOptions::default(), check)
+        .await
+        .expect("it starts")
 }
 
 async fn until_state(instance: &Registration, state: RegistrationState) {
@@ -58,6 +74,27 @@ async fn an_instance_is_missing_while_etcd_refuses_it_but_not_while_it_is_paused
     until_missing(&stranger, [1, 0, 0]).await;
     drop(refused);
     until_missing(&stranger, [0; 3]).await;
+}
+
+#[tokio::test]
+async fn an_instance_lacks_health_while_its_check_fails_but_not_while_it_is_paused() {
+    let server = Server::plain().await;
+    let (client, is_healthy) = (client_of(&server).await, Arc::default());
+    let unhealthy = || metric(&client, "missing{kind=\"health\"}");
+    let instance = register_with_check(&client, &is_healthy).await;
+    assert_eq!(unhealthy(), 1.0);
+    until_missing(&client, [0; 3]).await;
+    instance.pause().await.expect("paused");
+    assert_eq!(unhealthy(), 0.0);
+    instance.resume().await.expect("resumed");
+    for (passes, state, count) in [(true, RegistrationState::Registered, 0.0), (false, RegistrationState::Paused, 1.0)]
+    {
+        is_healthy.store(passes, Ordering::Relaxed);
+        until_state(&instance, state).await;
+        assert_eq!(unhealthy(), count);
+    }
+    instance.deregister().await.expect("deregistered");
+    assert_eq!(unhealthy(), 0.0);
 }
 
 #[tokio::test]
@@ -102,7 +139,8 @@ async fn each_alert_fires_under_its_fault_and_clears_after_it() {
     const WHAT: &str = "the alerts in Prometheus";
     let server = Server::plain().await;
     let (client, other) = (client_of(&server).await, client_of(&server).await);
-    let shortened = RULES.replace("for: 1m", "for: 1s").replace("[5m]", "[10s]").replace("> 60", "> 2");
+    let shortened = RULES.replace("for: 1m", "for: 1s").replace("for: 5m", "for: 1s");
+    let shortened = shortened.replace("[5m]", "[10s]").replace("> 60", "> 2");
     let prometheus = match Prometheus::start(&shortened, client.clone()).await {
         Ok(prometheus) => prometheus,
         Err(why) => return skip_or_fail_in_ci(WHAT, &format!("{why:#}")),
@@ -122,6 +160,11 @@ async fn each_alert_fires_under_its_fault_and_clears_after_it() {
     until_firing("GocoreEtcdNotListed").await;
     drop((ours, theirs));
     let _ours = register(&client);
+    until_clear().await;
+
+    let unhealthy = register_with_check(&client, &Arc::default()).await;
+    until_firing("GocoreEtcdHealthCheckFails").await;
+    drop(unhealthy);
     until_clear().await;
 
     other.kv().put(PORT_KEY, "[").await.expect("put");

@@ -10,6 +10,8 @@ use crate::base::sync::locked;
 pub(crate) enum Missing {
     /// An instance of a service is not in etcd.
     Instance,
+    /// An instance is not in etcd because its health check fails.
+    Health,
     /// A published key is not in etcd.
     Key,
     /// A manager could not apply what is stored.
@@ -18,8 +20,8 @@ pub(crate) enum Missing {
 
 impl Missing {
     /// Each kind, with its name in metrics.
-    pub(super) const ALL: [(Self, &str); 3] =
-        [(Self::Instance, "instance"), (Self::Key, "key"), (Self::Config, "config")];
+    pub(super) const ALL: [(Self, &str); 4] =
+        [(Self::Instance, "instance"), (Self::Health, "health"), (Self::Key, "key"), (Self::Config, "config")];
 }
 
 /// For each configuration manager with a source of this client: whether it could not apply what is stored.

@@ -44,7 +44,11 @@ impl StatusSource for PublisherState {
     }
 
     fn missing(&self) -> Option<Missing> {
-        self.status().is_missing().then(|| self.key_kind.instance_or_key(Missing::Instance, Missing::Key))
+        let status = self.status();
+        if status.is_unhealthy() {
+            return Some(Missing::Health);
+        }
+        status.is_missing().then(|| self.key_kind.instance_or_key(Missing::Instance, Missing::Key))
     }
 
     fn is_replaced(&self) -> bool {

@@ -108,6 +108,11 @@ impl Status {
         self.is_wanted() && !is_given_up && matches!(self.state(), Recovering | Conflict | Paused)
     }
 
+    /// Whether a failing health check is the only reason why the key is not wanted in etcd.
+    pub(super) fn is_unhealthy(&self) -> bool {
+        self.is_healthy == Some(false) && !self.is_paused && !self.is_replaced_by_owner && !self.is_final()
+    }
+
     pub(super) fn value(&self) -> &Arc<[u8]> {
         &self.value
     }
