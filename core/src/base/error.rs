@@ -8,6 +8,8 @@ use std::error::Error as StdError;
 use std::fmt;
 use std::sync::Arc;
 
+use super::escape::escape;
+
 pub(crate) mod outage;
 
 /// The result type of this crate.
@@ -125,7 +127,8 @@ pub(crate) fn panic_message(panic: &(dyn std::any::Any + Send)) -> &str {
 
 /// Why an operation failed. Cheap to clone, because several callers may get the same error.
 ///
-/// The library adds no secrets, but quotes what your own code reports. See "Secrets" in `docs/errors.md`.
+/// The library adds no secrets, but quotes what your own code reports. See "Secrets" in `docs/errors.md`. A message
+/// is one line, in which control characters are escaped.
 ///
 /// The message of an error includes that of its cause. [`source`](StdError::source) therefore returns the cause of that
 /// cause, as [`std::io::Error`] does. So printing the whole chain, as `anyhow` does, prints each cause once.
@@ -323,7 +326,7 @@ impl fmt::Display for Error {
         let Repr { kind, op, key, detail, retryable, maybe_applied, source, .. } = &*self.0;
         write!(f, "{op}: {kind}")?;
         if let Some(detail) = detail {
-            write!(f, ": {detail}")?;
+            write!(f, ": {}", escape(detail))?;
         }
         if let Some(key) = key {
             write!(f, " key={key}")?;
@@ -335,7 +338,7 @@ impl fmt::Display for Error {
             (false, false) => {}
         }
         match source {
-            Some(source) => write!(f, ": {source}"),
+            Some(source) => write!(f, ": {}", escape(source)),
             None => Ok(()),
         }
     }

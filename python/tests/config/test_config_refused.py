@@ -126,13 +126,13 @@ def test_a_refusal_by_pydantic_names_the_first_errors_with_short_paths(tmp_path)
     assert message.endswith("; and 30 more")
 
 
-def test_the_log_escapes_the_text_of_a_validator_and_the_exception_keeps_it(tmp_path, caplog, until):
+def test_the_log_and_the_exception_escape_the_text_of_a_validator(tmp_path, caplog, until):
     def refuse(_):
         raise ValueError("fast\x1b[31m\nforged")
 
     with pytest.raises(MalformedError) as caught:
         config.Manager("app", {}, path=tmp_path, validate=refuse).read()
-    assert str(caught.value).endswith("fast\x1b[31m\nforged")
+    assert str(caught.value).endswith(r"fast\u{1b}[31m\nforged")
     until(lambda: r"fast\u{1b}[31m\nforged" in caplog.text)
 
 

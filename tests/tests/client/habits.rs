@@ -205,8 +205,30 @@ fn the_options_of_a_client_are_read_from_settings() {
         ("{endpoints: 'a:1', password: hunter2}", "username"),
         ("{endpoints: 'a:1', username: me, password: hunter2, password_file: x}", "both set"),
         ("{endpoints: 'a:1', dial_timeout: -1s}", "dial_timeout"),
+        ("{endpoints: 'a:1', tsl: {ca: ca.pem}}", "tsl"),
+        ("{endpoints: 'a:1', tls: {cacert: ca.pem}}", "cacert"),
+        ("{endpoints: 'a:1', username: me, password:hunter2}", "password"),
     ] {
         let error = read(wrong);
         assert!(error.starts_with("Err") && error.contains(word) && !error.contains("hunter2"), "{error}");
     }
+}
+
+#[test]
+fn the_options_of_a_client_can_be_flattened_beside_other_settings() {
+    #[derive(serde::Deserialize)]
+    struct Section {
+        #[serde(flatten)]
+        client: ClientConfig,
+        own: u32,
+    }
+    let Section { client, own } = Document::from_yaml("{endpoints: 'a:1', own: 7}").unwrap().to().unwrap();
+    assert_eq!((format!("{client:?}"), own), (format!("{:?}", ClientConfig::new(["a:1"])), 7));
+}
+
+#[test]
+fn the_message_of_an_error_is_one_line_without_terminal_escapes() {
+    let error = Error::new(ErrorKind::Malformed, "load").with_detail("é\nforged");
+    let error = error.with_source(std::io::Error::other("\u{1b}[2J"));
+    assert_eq!(error.to_string(), r"load: malformed: é\nforged: \u{1b}[2J");
 }

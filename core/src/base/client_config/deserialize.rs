@@ -10,8 +10,9 @@ use serde::{Deserialize, Deserializer};
 use super::{ClientConfig, TlsConfig};
 use crate::base::duration::parse_duration;
 
+/// Unknown keys are refused: without its `prefix` or `tls`, a client would use other locks, or no encryption.
 #[derive(Deserialize)]
-#[serde(expecting = "the options of a client of etcd")]
+#[serde(deny_unknown_fields, expecting = "the options of a client of etcd")]
 struct Options {
     endpoints: Endpoints,
     prefix: Option<String>,
@@ -39,7 +40,7 @@ enum Endpoints {
 }
 
 #[derive(Deserialize)]
-#[serde(expecting = "the options of TLS")]
+#[serde(deny_unknown_fields, expecting = "the options of TLS")]
 struct TlsOptions {
     ca: Option<PathBuf>,
     cert: Option<PathBuf>,

@@ -95,7 +95,9 @@ impl Mismatch {
     fn shown_path(&self) -> Path {
         let secret = self.path.iter().position(|(step, _)| is_secret_name(&step.name)).unwrap_or(usize::MAX);
         let shown = self.path.iter().enumerate().take_while(|(at, (_, is_data))| *at <= secret || !is_data);
-        Path(shown.map(|(_, (step, _))| step.clone()).collect())
+        // The message has such a key without its value.
+        let has_value = |key: &str| key.contains(':') && matches!(&self.cause, Cause::UnknownField(it) if it == key);
+        Path(shown.map(|(_, (step, _))| step.clone()).take_while(|step| !has_value(&step.name)).collect())
     }
 
     pub(super) fn with_advice(self, advice: &str) -> Self {
@@ -207,7 +209,9 @@ impl serde::de::Error for Mismatch {
     }
 
     fn unknown_field(name: &str, expected: &'static [&'static str]) -> Self {
-        Self::new(Cause::UnknownField(name.to_owned()), serde::de::value::Error::unknown_field(name, expected))
+        // Without a space after the colon, as in `{password:hush}`, a value is a part of its key.
+        let shown = name.split_once(':').map_or_else(|| name.to_owned(), |(key, _)| format!("{key}:…"));
+        Self::new(Cause::UnknownField(name.to_owned()), serde::de::value::Error::unknown_field(&shown, expected))
     }
 
     fn missing_field(name: &'static str) -> Self {

@@ -111,13 +111,13 @@ async fn a_map_in_place_of_a_string_gets_one_warning_unless_the_type_declares_it
 }
 
 #[tokio::test]
-async fn the_log_escapes_stored_keys_and_the_text_of_a_validator_and_the_error_keeps_it() {
+async fn the_log_and_the_error_escape_stored_keys_and_the_text_of_a_validator() {
     const TEXT: &str = "a\u{1b}[31m\nforged";
     let server = Server::plain().await;
     let (client, log) = (client_of(&server).await, Log::capture("gocore_etcd_core::config=warn"));
     client.kv().put(client.key(["config", "app", TEXT]), "!tag 1").await.expect("put");
     let manager = Manager::new("app", json!({})).source(client.config_source("app").expect("a source"));
     let error = manager.validate(|_| Err(TEXT)).read().await.expect_err("refused");
-    assert!(error.to_string().ends_with(TEXT), "{error}");
+    assert!(error.to_string().ends_with(r"a\u{1b}[31m\nforged"), "{error}");
     assert_eq!((log.text().lines().count(), log.lines(&[r"a\u{1b}[31m\nforged"]).len()), (2, 2), "{}", log.text());
 }
