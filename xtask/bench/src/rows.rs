@@ -118,7 +118,7 @@ pub(crate) const ROWS: &[Row] = &[
         count: 1,
         kind: Kind::Pauses,
         lines: &[
-            Metric { name: "round trips: connect, load, register", unit: Unit::Count, targets: [None, None] },
+            Metric { name: "round trips: connect, load, register", unit: Unit::Count, targets: [Some(1.0), None] },
             Metric { name: "…, without a password", unit: Unit::Count, targets: [None, None] },
             Metric { name: "…, with a password and three endpoints", unit: Unit::Count, targets: [None, None] },
             Metric { name: "…, `get` after 20 s", unit: Unit::Count, targets: [None, None] },
@@ -132,8 +132,8 @@ pub(crate) const ROWS: &[Row] = &[
         count: 500,
         kind: Kind::IdleFleet,
         lines: &[
-            without_target("500 idle programs, etcd's CPU in 1 s"),
-            Metric { name: "…, etcd's memory", unit: Unit::Megabytes, targets: [None, None] },
+            with_target("500 idle programs, etcd's CPU in 1 s", 1.1),
+            Metric { name: "…, etcd's memory", unit: Unit::Megabytes, targets: [Some(1.3), None] },
             Metric { name: "…, connections of each", unit: Unit::Count, targets: [None, None] },
             Metric { name: "…, messages of each in a minute", unit: Unit::Count, targets: [None, None] },
             Metric { name: "…, renewals among these", unit: Unit::Count, targets: [None, None] },

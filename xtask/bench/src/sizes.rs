@@ -126,7 +126,7 @@ const fn memory(name: &'static str, operation: &'static str) -> Comparison {
         ours: Side::Python(operation, 10_000),
         baseline_name: PYYAML,
         baseline: Side::Python("pyyaml", 10_000),
-        max_ratio: Some(2.0),
+        max_ratio: Some(1.0),
     }
 }
 
