@@ -34,6 +34,8 @@ async fn a_file_is_limited_in_size_values_depth_and_aliases() {
     assert_limit([400, 401], Malformed, with_aliases).await;
     let with_maps = async |n| load(format!("a: &a {{b: 1}}\nb: [{}]", "*a, ".repeat(n))).await;
     assert_limit([40_000, 40_001], Malformed, with_maps).await;
+    let with_lists = async |n| load(format!("a: &a [1, 2]\nb: [{}]", "*a, ".repeat(n))).await;
+    assert_limit([40_000, 40_001], Malformed, with_lists).await;
 }
 
 /// JSON in which `count` values below one name count almost 1 MiB each. A list is a value too.
