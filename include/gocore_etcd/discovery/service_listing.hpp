@@ -28,13 +28,15 @@ namespace detail {
 inline void overwrite(std::vector<Descriptor> &target, const gocore_etcd_instance_listing *listing)
 {
     const size_t count = gocore_etcd_instance_listing_len(listing);
-    if (target.size() > count)
-        target.resize(count);
-    target.reserve(count);
-    for (size_t n = 0; n < target.size(); ++n)
+    if (target.size() != count) {
+        // `resize` would make every program take longer to compile.
+        std::vector<Descriptor> resized(count);
+        for (size_t n = 0; n < count && n < target.size(); ++n)
+            resized[n] = std::move(target[n]);
+        target.swap(resized);
+    }
+    for (size_t n = 0; n < count; ++n)
         overwrite(target[n], gocore_etcd_instance_listing_instance(listing, n));
-    while (target.size() < count)
-        target.push_back(descriptor_of(gocore_etcd_instance_listing_instance(listing, target.size())));
 }
 
 /// Copies of results of the C interface.
