@@ -9,7 +9,7 @@ use crate::scenarios::Scenario;
 use crate::world::Options;
 
 /// How many schedules (simulated runs, one per seed) to try for each mutation. Most are found by one of the first ten.
-const MAX_SCHEDULES: u64 = 500;
+const MAX_SCHEDULES: u64 = 2000;
 
 /// Lists each mutation once, even if it has several entries in the table.
 pub fn unique_by_name() -> impl Iterator<Item = &'static Mutation> {
