@@ -50,6 +50,14 @@ impl Metrics {
         ended.filter(|(_, code)| *code != "OK").collect()
     }
 
+    /// The number of calls of one method that have ended with this gRPC code.
+    pub fn requests_ended_with(&self, method: &str, code: &str) -> u64 {
+        let is_meant =
+            |labels| (label(labels, "grpc_method"), label(labels, "grpc_code")) == (Some(method), Some(code));
+        let ended = self.samples_of("grpc_server_handled_total").filter(|(labels, _)| is_meant(labels));
+        ended.map(|(_, count)| count as u64).sum()
+    }
+
     /// The number of calls of one method that the server has started.
     pub fn requests_of(&self, method: &str) -> u64 {
         self.requests().get(method).copied().unwrap_or(0)
