@@ -146,3 +146,18 @@ async fn a_deletion_says_that_instances_keep_their_values_and_the_status_fails()
     let status = shell.config(&["status", "app", "--json"], 1).await.json();
     assert_eq!((&status[0]["state"], &status[0]["problems"][0]["kind"]), (&json!("refused"), &json!("not found")));
 }
+
+#[tokio::test]
+async fn set_does_not_reset_the_values_that_an_instance_keeps_after_a_deletion() {
+    let shell = Shell::open().await;
+    shell.config(&["set", "app", "limit", "5"], 0).await;
+    let _instance = instance(&shell.client, &["app"], 10).await;
+    shell.until_reports("app", 1).await;
+    shell.config(&["delete", "app"], 0).await;
+    until_problem(&shell, true).await;
+    let refusal = shell.config(&["set", "app", "other", "1"], 66).await.err;
+    assert!(refusal.contains("1 instances keep its values"), "{refusal}");
+    shell.config(&["rollback", "app"], 0).await;
+    shell.config(&["set", "app", "other", "1"], 0).await;
+    assert_eq!(shell.config(&["get", "app", "limit"], 0).await.out, "5\n");
+}
