@@ -214,3 +214,13 @@ async fn a_run_that_is_dropped_or_closed_without_a_result_is_a_warning() {
     drop(kept);
     assert_eq!(log.lines(&["WARN", "without a result"]).len(), 2);
 }
+
+#[tokio::test]
+async fn the_host_in_a_record_cannot_forge_a_line_of_the_log() {
+    let server = Server::plain().await;
+    let (client, log) = (client_of(&server).await, Log::capture("gocore_etcd_core::lock=info"));
+    let record = r#"{"due_ms":1000,"token":1,"attempt":1,"host":"a\u001b[31m\nforged","pid":1,"started_ms":1000}"#;
+    client.kv().put(RECORD, record).await.expect("put");
+    assert!(once(&client, due(1)).await.is_none());
+    assert_eq!((log.text().lines().count(), log.lines(&[r"a\u{1b}[31m\nforged"]).len()), (1, 1), "{}", log.text());
+}
