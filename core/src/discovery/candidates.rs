@@ -5,7 +5,7 @@ use std::sync::{Arc, Weak};
 
 use super::group::{Distribution, Group, Offset};
 use super::instance_list::{Chunk, InstanceList};
-use super::listed_instance::ListedInstance;
+use super::listed_instance::{Chooser, ListedInstance};
 use super::round_robin::RoundRobin;
 
 /// Which of the accepted instances get the calls first.
@@ -89,18 +89,24 @@ impl Candidates {
         &self,
         list: &'a InstanceList,
         round_robin: &RoundRobin,
+        chooser: Chooser,
     ) -> Option<&'a Arc<ListedInstance>> {
-        let usable = self.tiers().iter().find_map(|tier| tier.next_usable(list, round_robin));
+        let usable = self.tiers().iter().find_map(|tier| tier.next_usable(list, round_robin, chooser));
         usable.or_else(|| Group::union(self.tiers()).next(list, round_robin))
     }
 
     /// The instance for this key, without those that are avoided. If all are, the one whose failure is the oldest. So
     /// calls that fail go through all instances, and find a healthy one.
-    pub(super) fn pick_by_key<'a>(&self, list: &'a InstanceList, key: &str) -> Option<&'a Arc<ListedInstance>> {
-        let usable = self.tiers().iter().find_map(|tier| tier.usable_for_key(list, key));
+    pub(super) fn pick_by_key<'a>(
+        &self,
+        list: &'a InstanceList,
+        key: &str,
+        chooser: Chooser,
+    ) -> Option<&'a Arc<ListedInstance>> {
+        let usable = self.tiers().iter().find_map(|tier| tier.usable_for_key(list, key, chooser));
         usable.or_else(|| {
             let all = self.tiers().iter().flat_map(|tier| tier.members(list));
-            all.min_by_key(|instance| (instance.health().retry_at(), &instance.id))
+            all.min_by_key(|instance| (instance.health().retry_at(chooser), &instance.id))
         })
     }
 }

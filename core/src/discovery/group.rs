@@ -6,7 +6,7 @@ use std::cell::LazyCell;
 use std::sync::Arc;
 
 use super::instance_list::{Chunk, InstanceList, MAX_CHUNK_LEN};
-use super::listed_instance::ListedInstance;
+use super::listed_instance::{Chooser, ListedInstance};
 use super::rendezvous::{Contest, Entrants, to_unit_interval};
 use super::round_robin::{self, GOLDEN_RATIO, RoundRobin};
 use crate::base::time::SuspendAwareInstant;
@@ -157,18 +157,19 @@ impl Group {
         &self,
         list: &'a InstanceList,
         round_robin: &RoundRobin,
+        chooser: Chooser,
     ) -> Option<&'a Arc<ListedInstance>> {
         let now = LazyCell::new(SuspendAwareInstant::now);
-        let is_usable = |instance: &ListedInstance| instance.health().is_usable(|| *now);
+        let is_usable = |instance: &ListedInstance| instance.health().is_usable(chooser, || *now);
         // This is quick, unless nearly all are avoided.
         self.members(list).find(|instance| is_usable(instance))?;
         let draws = if self.distribution.is_weighted { MAX_DRAWS } else { self.len() };
         let mut drawn = std::iter::from_fn(|| self.next(list, round_robin)).take(draws);
-        drawn.find(|instance| instance.health().admit_call(|| *now)).or_else(|| {
+        drawn.find(|instance| instance.health().admit_call(chooser, || *now)).or_else(|| {
             // The avoided instances have nearly all the weight.
             let rest = self.filtered(list, is_usable);
             let mut tried = rest.next(list, round_robin).into_iter().chain(rest.members(list));
-            tried.find(|instance| instance.health().admit_call(|| *now))
+            tried.find(|instance| instance.health().admit_call(chooser, || *now))
         })
     }
 
@@ -182,19 +183,24 @@ impl Group {
         filtered
     }
 
-    pub(super) fn usable_for_key<'a>(&self, list: &'a InstanceList, key: &str) -> Option<&'a Arc<ListedInstance>> {
+    pub(super) fn usable_for_key<'a>(
+        &self,
+        list: &'a InstanceList,
+        key: &str,
+        chooser: Chooser,
+    ) -> Option<&'a Arc<ListedInstance>> {
         let now = LazyCell::new(SuspendAwareInstant::now);
         loop {
             let mut contest = Contest::new(key);
             for Part { chunk, members, .. } in &self.parts {
                 contest.enter(&members.entrants, |index| {
                     let instance = &list.chunks()[*chunk][usize::from(members.offsets[index])];
-                    instance.health().is_usable(|| *now).then_some(instance)
+                    instance.health().is_usable(chooser, || *now).then_some(instance)
                 });
             }
             let chosen = contest.winner()?;
             // If another call was faster, the instance is no longer usable.
-            if chosen.health().admit_call(|| *now) {
+            if chosen.health().admit_call(chooser, || *now) {
                 return Some(chosen);
             }
         }

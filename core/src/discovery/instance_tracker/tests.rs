@@ -2,6 +2,7 @@ use proptest::prelude::*;
 
 use super::*;
 use crate::base::time::SuspendAwareInstant;
+use crate::discovery::listed_instance::Chooser;
 use crate::protocol::watch::Snapshot;
 
 fn tracker() -> InstanceTracker {
@@ -80,7 +81,8 @@ fn failed_calls_to_an_instance_are_remembered_until_its_address_or_lease_changes
         events(vec![Change::put(KeyValue { lease, ..kv("a/1", instance.to_value(), 5) })])
     };
     let now = || SuspendAwareInstant::ZERO;
-    let is_usable = |tracker: &InstanceTracker| tracker.instances().get(0).expect("one").health().is_usable(now);
+    let is_usable =
+        |tracker: &InstanceTracker| tracker.instances().get(0).expect("one").health().is_usable(Chooser::Call, now);
     tracker.update(write("h:1", "1", 7));
     for (next, is_forgotten, what) in [
         (write("h:1", "2", 7), false, "its metadata has changed"),

@@ -4,6 +4,7 @@ use std::hash::Hasher;
 
 use super::*;
 use crate::discovery::instance_list::{ListBuilder, MAX_CHUNK_LEN};
+use crate::discovery::listed_instance::Chooser::Call;
 use crate::discovery::round_robin::MAX_POSITIONS;
 use crate::discovery::service_call::ServiceCall;
 
@@ -52,15 +53,15 @@ fn a_failed_instance_is_skipped_and_the_others_share_its_calls() {
     all[1].health().record_failure(SuspendAwareInstant::now());
     let fair = BTreeMap::from([("0", 100), ("2", 100), ("3", 100)]);
     assert_eq!(shares(300, |_| picker.pick_next(&all)), fair);
-    assert_eq!(shares(300, |_| picker.pick_with(&all, &PickOptions::new())), fair);
+    assert_eq!(shares(300, |_| picker.pick_with(&all, &PickOptions::new(), Call)), fair);
     for instance in all.iter() {
         instance.health().record_failure(SuspendAwareInstant::now());
     }
     assert_eq!(shares(400, |_| picker.pick_next(&all)).into_values().collect::<Vec<_>>(), [100; 4], "all have failed");
-    assert_eq!(shares(400, |_| picker.pick_with(&all, &PickOptions::new())).into_values().min(), Some(100));
+    assert_eq!(shares(400, |_| picker.pick_with(&all, &PickOptions::new(), Call)).into_values().min(), Some(100));
     assert!(
         picker.pick_next(&List::default()).is_none()
-            && picker.pick_with(&List::default(), &PickOptions::new().key("k")).is_none()
+            && picker.pick_with(&List::default(), &PickOptions::new().key("k"), Call).is_none()
     );
 }
 
@@ -93,7 +94,8 @@ fn threads_that_pick_once_share_the_instances_evenly() {
 #[test]
 fn threads_that_pick_once_with_each_of_two_filters_use_all_instances() {
     let (all, picker) = (instances(["1"; 4]), Picker::new());
-    let request = || ["a", "b"].map(|zone| picker.pick_with(&all, &PickOptions::new().with_metadata("zone", zone)));
+    let request =
+        || ["a", "b"].map(|zone| picker.pick_with(&all, &PickOptions::new().with_metadata("zone", zone), Call));
     let in_new_thread = |_| std::thread::scope(|scope| scope.spawn(request).join().expect("no panic"));
     let picked = Vec::from_iter((0..20).flat_map(in_new_thread));
     assert_eq!(shares(picked.len(), |n| picked[n]).into_values().collect::<Vec<_>>(), [10; 4]);
@@ -109,16 +111,16 @@ fn each_filter_has_its_own_round_robin_position() {
         PickOptions::new().filter(&is_odd),
     ];
     for (options, expected) in options.iter().zip([["0", "1"], ["2", "3"], ["1", "3"]]) {
-        assert_eq!(shares(10, |_| picker.pick_with(&all, options)), expected.map(|id| (id, 5)).into());
+        assert_eq!(shares(10, |_| picker.pick_with(&all, options, Call)), expected.map(|id| (id, 5)).into());
     }
-    let alternating = shares(40, |n| picker.pick_with(&all, &options[n % 2]));
+    let alternating = shares(40, |n| picker.pick_with(&all, &options[n % 2], Call));
     assert_eq!(alternating.into_values().collect::<Vec<_>>(), [10; 4]);
     let no_match = PickOptions::new().with_metadata("zone", "a").with_metadata("zone", "b");
-    assert!(picker.pick_with(&all, &no_match).is_none());
+    assert!(picker.pick_with(&all, &no_match, Call).is_none());
     // All instances of the zone are avoided after a failure, so all are candidates again. Those of zone b are not.
     all[0].health().record_failure(SuspendAwareInstant::now());
     all[1].health().record_failure(SuspendAwareInstant::now());
-    assert_eq!(shares(10, |_| picker.pick_with(&all, &options[0])).len(), 2);
+    assert_eq!(shares(10, |_| picker.pick_with(&all, &options[0], Call)).len(), 2);
 }
 
 #[test]
@@ -141,7 +143,7 @@ fn an_instance_with_weight_zero_does_not_replace_avoided_ones() {
     all[0].health().record_failure(SuspendAwareInstant::now());
     all[2].health().record_failure(SuspendAwareInstant::now());
     for options in [weighted.clone(), weighted.key("k")] {
-        assert!(!shares(20, |_| picker.pick_with(&all, &options)).contains_key("1"));
+        assert!(!shares(20, |_| picker.pick_with(&all, &options, Call)).contains_key("1"));
     }
 }
 
@@ -149,13 +151,13 @@ fn an_instance_with_weight_zero_does_not_replace_avoided_ones() {
 fn calls_are_proportional_to_weights() {
     let (all, picker, weighted) =
         (instances(["3", "none", "0", "0.5"]), Picker::new(), PickOptions::new().weighted(true));
-    let picked = shares(4_500, |_| picker.pick_with(&all, &weighted));
+    let picked = shares(4_500, |_| picker.pick_with(&all, &weighted, Call));
     assert_eq!(picked.keys().copied().collect::<Vec<_>>(), ["0", "1", "3"]);
     for (id, share) in [("0", 3_000), ("1", 1_000), ("3", 500)] {
         assert!(picked[id].abs_diff(share) < 10, "{picked:?}");
     }
     let all_zero = instances(["0", "0"]);
-    assert_eq!(shares(10, |_| picker.pick_with(&all_zero, &weighted)).len(), 2);
+    assert_eq!(shares(10, |_| picker.pick_with(&all_zero, &weighted, Call)).len(), 2);
 }
 
 #[test]
@@ -163,7 +165,7 @@ fn a_key_stays_at_its_instance_and_few_keys_move() {
     let (all, picker) = (instances(["1", "1", "1", "2"]), Picker::new());
     let keys: Vec<String> = (0..2_000).map(|n| format!("customer-{n}")).collect();
     let assign_keys = |among: &List, weighted| -> Vec<String> {
-        let pick = |key| picker.pick_with(among, &PickOptions::new().key(key).weighted(weighted));
+        let pick = |key| picker.pick_with(among, &PickOptions::new().key(key).weighted(weighted), Call);
         keys.iter().map(|key| id(pick(key)).expect("an instance").to_owned()).collect()
     };
     let count = |assigned: &[String], id| assigned.iter().filter(|each| *each == id).count();
@@ -189,7 +191,7 @@ fn preferred_instances_get_the_calls_and_the_others_are_the_fallback() {
     let (all, picker) = (instances(["1"; 4]), Picker::new());
     let near = PickOptions::new().prefer("zone", "a");
     for options in [near.clone(), near.clone().weighted(true), near.key("k")] {
-        let picked = || shares(40, |_| picker.pick_with(&all, &options)).into_keys().collect::<String>();
+        let picked = || shares(40, |_| picker.pick_with(&all, &options, Call)).into_keys().collect::<String>();
         assert!("01".contains(&picked()), "{options:?}");
         all[0].health().record_failure(SuspendAwareInstant::now());
         assert_eq!(picked(), "1");
@@ -197,9 +199,9 @@ fn preferred_instances_get_the_calls_and_the_others_are_the_fallback() {
         assert!("23".contains(&picked()), "{options:?}");
         assert!(all[0].health().record_recovery() && all[1].health().record_recovery());
     }
-    assert_eq!(shares(40, |_| picker.pick_with(&all, &PickOptions::new().prefer("zone", "c"))).len(), 4);
+    assert_eq!(shares(40, |_| picker.pick_with(&all, &PickOptions::new().prefer("zone", "c"), Call)).len(), 4);
     let only_b = PickOptions::new().with_metadata("zone", "b").prefer("zone", "a");
-    assert_eq!(shares(40, |_| picker.pick_with(&all, &only_b)), [("2", 20), ("3", 20)].into());
+    assert_eq!(shares(40, |_| picker.pick_with(&all, &only_b, Call)), [("2", 20), ("3", 20)].into());
 }
 
 #[test]
@@ -212,7 +214,7 @@ fn when_all_are_avoided_calls_with_a_key_or_weights_find_the_healthy_instance() 
             all.iter().zip(&mut clock).for_each(|(instance, now)| assert!(instance.health().record_failure(now)));
             let mut failed = 0;
             for now in clock.take(100) {
-                let picked = picker.pick_with(&all, &options).expect("an instance");
+                let picked = picker.pick_with(&all, &options, Call).expect("an instance");
                 if picked.id == healthy_id {
                     ServiceCall::begin(picked).succeeded();
                 } else {
@@ -228,7 +230,7 @@ fn when_all_are_avoided_calls_with_a_key_or_weights_find_the_healthy_instance() 
 #[test]
 fn a_success_counts_only_for_a_call_that_began_after_the_failure() {
     let all = instances(["1"]);
-    let is_avoided = || !all[0].health().is_usable(SuspendAwareInstant::now);
+    let is_avoided = || !all[0].health().is_usable(Call, SuspendAwareInstant::now);
     let (older, failing) = (ServiceCall::begin(&all[0]), ServiceCall::begin(&all[0]));
     failing.failed();
     older.succeeded();
@@ -247,10 +249,10 @@ fn candidates_are_computed_once_for_each_list_and_set_of_options() {
         assert!(!Arc::ptr_eq(&first, &picker.candidates(&all, &other)), "{other:?}");
     }
     assert!(Arc::ptr_eq(&first, &picker.candidates(&all, &zone("a"))));
-    assert_eq!(id(picker.pick_with(&without_first(&all), &zone("a"))), Some("1"), "the list has changed");
+    assert_eq!(id(picker.pick_with(&without_first(&all), &zone("a"), Call)), Some("1"), "the list has changed");
     let long = "x".repeat(100_000);
     for n in 0..100 {
-        picker.pick_with(&all, &PickOptions::new().with_metadata(&n.to_string(), &long));
+        picker.pick_with(&all, &PickOptions::new().with_metadata(&n.to_string(), &long), Call);
     }
     assert!(picker.cache.read().expect("no panic").candidates.len() < 50, "the cache is bounded");
 }
@@ -279,7 +281,7 @@ fn plain_choice<'a>(list: &'a List, key: &str, weighted: bool) -> Option<&'a Arc
         let drawn = (hasher.finish() >> 11) as f64 / (1_u64 << 53) as f64;
         drawn.max(f64::MIN_POSITIVE).ln() / weight(instance)
     };
-    let usable = list.iter().filter(|it| weight(it) > 0.0 && it.health().is_usable(SuspendAwareInstant::now));
+    let usable = list.iter().filter(|it| weight(it) > 0.0 && it.health().is_usable(Call, SuspendAwareInstant::now));
     usable.map(|it| (score(it), it)).max_by(|(a, _), (b, _)| a.total_cmp(b)).map(|(_, it)| it)
 }
 
@@ -302,7 +304,7 @@ fn a_key_gets_the_instance_that_the_plain_formula_chooses() {
         }
         for (n, weighted) in (0..40).flat_map(|n| [(n, false), (n, true)]) {
             let key = format!("{}{n}", "k".repeat(n));
-            let picked = picker.pick_with(&list, &PickOptions::new().key(&key).weighted(weighted));
+            let picked = picker.pick_with(&list, &PickOptions::new().key(&key).weighted(weighted), Call);
             assert_eq!(id(picked), id(plain_choice(&list, &key, weighted)), "{key}, {len} of {weights:?}, {weighted}");
         }
     }
@@ -339,15 +341,15 @@ fn picks_follow_the_changes_of_a_long_list() {
         assert_eq!(shares(list.len(), |_| picker.pick_next(&list)).len(), list.len());
         let in_zone = Vec::from_iter(list.iter().filter(|instance| instance.metadata["zone"] == "a"));
         let once_each = BTreeMap::from_iter(in_zone.iter().map(|instance| (instance.id.as_str(), 1)));
-        assert_eq!(shares(in_zone.len(), |_| picker.pick_with(&list, &zone_a)), once_each);
+        assert_eq!(shares(in_zone.len(), |_| picker.pick_with(&list, &zone_a, Call)), once_each);
 
         for key in ["a", "b", "c", "d"] {
-            let picked = picker.pick_with(&list, &PickOptions::new().key(key).weighted(true));
+            let picked = picker.pick_with(&list, &PickOptions::new().key(key).weighted(true), Call);
             assert_eq!(id(picked), id(plain_choice(&list, key, true)));
         }
 
         let total: f64 = in_zone.iter().map(|instance| instance.weight()).sum();
-        let picked = shares(total as usize * 20, |_| picker.pick_with(&list, &zone_a.clone().weighted(true)));
+        let picked = shares(total as usize * 20, |_| picker.pick_with(&list, &zone_a.clone().weighted(true), Call));
         for instance in in_zone {
             let share = picked.get(instance.id.as_str()).copied().unwrap_or(0);
             assert!(share.abs_diff(instance.weight() as usize * 20) <= 5, "{share} for {instance:?}");
@@ -359,11 +361,11 @@ fn picks_follow_the_changes_of_a_long_list() {
 fn the_cache_keeps_no_instance_alive_and_does_not_grow_with_changes() {
     let (mut builder, picker) = (long_list(3, &["1"]), Picker::new());
     let first = Arc::downgrade(&builder.list()[0]);
-    picker.pick_with(&Arc::new(builder.list()), &PickOptions::new());
+    picker.pick_with(&Arc::new(builder.list()), &PickOptions::new(), Call);
     let size = || picker.cache.read().expect("no panic").size;
     let size_before = size();
     builder.insert(numbered(0, "2"));
     assert!(first.upgrade().is_none());
-    picker.pick_with(&Arc::new(builder.list()), &PickOptions::new());
+    picker.pick_with(&Arc::new(builder.list()), &PickOptions::new(), Call);
     assert_eq!(size(), size_before);
 }
