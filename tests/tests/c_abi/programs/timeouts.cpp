@@ -155,6 +155,7 @@ int main(int, char **argv)
     test_huge_timeouts();
     using namespace std::chrono;
     test_max_is_no_timeout<nanoseconds, milliseconds, hours, duration<float>, duration<int32_t>, duration<uint64_t>>();
+    test_max_is_no_timeout<duration<int32_t, std::nano>, duration<int32_t, std::milli>, duration<uint32_t, std::micro>>();
     test_any_duration(argv);
     test_past_deadline(client, 0ms);
     test_past_deadline(client, -1ns);
