@@ -50,9 +50,8 @@ def nanoseconds(op: str, argument: str, value: Seconds) -> int:
     if math.isnan(seconds) or seconds < 0:
         raise invalid(op, argument, f"{value!r} is not a valid duration")
     if math.isinf(seconds) or seconds > MAX_NANOSECONDS // NANOS_PER_SECOND:
-        raise invalid(
-            op, argument, f"{value!r} is too long; None waits forever" if argument != "ttl" else "is too long"
-        )
+        advice = "; None waits forever" if argument == "timeout" else ""
+        raise invalid(op, argument, f"{value!r} is too long{advice}")
     # Rounded up, so that no positive duration becomes 0.
     return math.ceil(seconds * NANOS_PER_SECOND)
 
