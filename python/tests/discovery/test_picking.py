@@ -95,6 +95,19 @@ def test_preferred_instances_are_picked_until_they_are_avoided(view, three_insta
         view.pick(prefer="b")
 
 
+def test_a_pick_leaves_the_trial_of_an_avoided_instance_to_the_calls(view, three_instances, until):
+    preferred = three_instances[2]
+    view.report_failure(preferred)
+    until(lambda: view.pick(prefer={"zone": "b"}) == preferred, "the trial of the picks", within=60)
+    with view.call(prefer={"zone": "b"}) as picked:
+        assert picked == preferred
+
+
+def test_the_error_of_a_call_escapes_the_name_of_the_service(client):
+    with client.service_view("a\nb") as view, pytest.raises(UnavailableError, match=r"/a\\nb "), view.call():
+        pytest.fail("there is nothing to call")
+
+
 def with_cause(error, cause):
     error.__cause__ = cause
     return error
