@@ -12,14 +12,17 @@ use tempfile::TempPath;
 use tokio::process::Command;
 
 use super::suggestion::Suggestions;
-use super::{file, load, warn_of_deleted_key};
+use super::{check_that_no_instance_keeps_values, file, load, warn_of_deleted_key};
 use crate::failure::{self, CliResult, Failure, print_message};
 use crate::signals::{Signals, set_command_running, terminated_by};
 
 pub(super) async fn run(source: &EtcdSource, suggest: &Suggestions, name: &str) -> CliResult<Saved> {
     let stored = match load(source, None).await {
-        // With revision 0, `save_if` saves only if nothing is stored.
-        Err(failure) if failure.code == failure::NOT_FOUND => Document::default(),
+        Err(failure) if failure.code == failure::NOT_FOUND => {
+            check_that_no_instance_keeps_values(source, suggest, name).await?;
+            // With revision 0, `save_if` saves only if nothing is stored.
+            Document::default()
+        }
         loaded => loaded?,
     };
     let before = if stored.nested().is_empty() { String::new() } else { stored.to_yaml() };

@@ -148,8 +148,8 @@ async fn a_deletion_says_that_instances_keep_their_values_and_the_status_fails()
 }
 
 #[tokio::test]
-async fn set_does_not_reset_the_values_that_an_instance_keeps_after_a_deletion() {
-    let shell = Shell::open().await;
+async fn set_and_edit_do_not_reset_the_values_that_an_instance_keeps_after_a_deletion() {
+    let shell = Shell::open().await.with_env("VISUAL", "").with_env("EDITOR", "echo 'other: 1' >");
     shell.config(&["set", "app", "limit", "5"], 0).await;
     let _instance = instance(&shell.client, &["app"], 10).await;
     shell.until_reports("app", 1).await;
@@ -157,6 +157,7 @@ async fn set_does_not_reset_the_values_that_an_instance_keeps_after_a_deletion()
     until_problem(&shell, true).await;
     let refusal = shell.config(&["set", "app", "other", "1"], 66).await.err;
     assert!(refusal.contains("1 instances keep its values"), "{refusal}");
+    shell.config(&["edit", "app"], 66).await;
     shell.config(&["rollback", "app"], 0).await;
     shell.config(&["set", "app", "other", "1"], 0).await;
     assert_eq!(shell.config(&["get", "app", "limit"], 0).await.out, "5\n");
