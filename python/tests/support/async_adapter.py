@@ -62,7 +62,8 @@ class LoopThread:
             return value._target
         if isinstance(value, list):
             return [self._adapt_argument(each) for each in value]
-        if not inspect.isroutine(value):
+        # Since Python 3.14, a partial counts as a routine.
+        if not inspect.isroutine(value) or isinstance(value, functools.partial):
             return value
 
         @functools.wraps(value)
