@@ -3,6 +3,7 @@
 use std::net::SocketAddr;
 use std::time::Duration;
 
+use futures_util::future::try_join_all;
 use gocore_etcd_core::{Client, ClientConfig};
 use gocore_etcd_tests::balancer::balance;
 use gocore_etcd_tests::{
@@ -27,12 +28,15 @@ async fn a_client_that_knows_one_member_uses_the_others_only_with_synchronizatio
     assert!([1, 2].iter().all(|other| cluster.proxy(*other).traffic().accepted == 0), "no connection was made");
 
     let client = connect_with(sync_config).await;
+    let kv = client.kv();
     let used = async || {
-        client.kv().put("/k", "v").await.expect("put");
+        // Only a busy client uses all members. One put after the other would be too few for that if etcd is slow.
+        try_join_all((0..40).map(|_| kv.put("/k", "v"))).await.expect("put");
         let (one, two) = (cluster.server(1).metrics().await, cluster.server(2).metrics().await);
         (one.requests_of("Put") > 0 && two.requests_of("Put") > 0).then_some(())
     };
-    eventually(WAIT_TIMEOUT, "the other members are used", used).await;
+    // A member that has once answered late is avoided for 10 s.
+    eventually(2 * WAIT_TIMEOUT, "the other members are used", used).await;
     cluster.kill(0);
     // The reads also let the client notice that the connection is lost. A write could be in flight there.
     for n in 0..20 {
