@@ -40,6 +40,6 @@ def _public_tests(release: Tree) -> Path:
     """Copy them to a folder beside the original, from where they find the release's examples and documents."""
     copy = release.root / "python/public_tests"
     shutil.copytree(release.root / "python/tests", copy, dirs_exist_ok=True)
-    for file in copy.rglob("test_*.py"):
+    for file in (*copy.rglob("test_*.py"), *copy.rglob("conftest.py")):
         file.write_text(without_private_names(file.read_text()))
     return copy
