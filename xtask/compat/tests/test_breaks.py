@@ -140,7 +140,7 @@ def test_breaks_in_cpp_are_found(old: Tree, new: Tree) -> None:
     edit(new, "include/gocore_etcd/lock.hpp", "int64_t limit = 0;", "int32_t limit = 0; int64_t a, b;")
     edit(new, "include/gocore_etcd/lock.hpp", "using SharedLockOptions = LockOptions;", "")
     edit(new, "include/gocore_etcd/lock.hpp", " token() const", " fencing_token() const")
-    edit(new, "include/gocore_etcd/kv/txn_lock_guard.hpp", "lock.token()", "lock.fencing_token()")
+    edit(new, "include/gocore_etcd/txn_lock_guard.hpp", "lock.token()", "lock.fencing_token()")
     edit(new, "include/gocore_etcd/election.hpp", "struct ElectionOptions {", "struct ElectionOptions { Duration a;")
     assert_reported(
         cpp.breaks(old, new),
@@ -154,8 +154,8 @@ def test_breaks_in_cpp_are_found(old: Tree, new: Tree) -> None:
 def test_a_cpp_struct_may_grow_in_the_namespace_of_another_version(old: Tree, new: Tree) -> None:
     for tree, version in ((old, "v0_15"), (new, "v0_16")):
         begin = "BEGIN namespace gocore::etcd {"
-        edit(tree, "include/gocore_etcd/common/macros.hpp", f"{begin}\n", f"{begin} inline namespace {version} {{\n")
-        edit(tree, "include/gocore_etcd/common/macros.hpp", "END }\n", "END } }\n")
+        edit(tree, "include/gocore_etcd/macros.hpp", f"{begin}\n", f"{begin} inline namespace {version} {{\n")
+        edit(tree, "include/gocore_etcd/macros.hpp", "END }\n", "END } }\n")
     edit(new, "include/gocore_etcd/lock.hpp", "int64_t limit = 0;", "int64_t limit = 0; int64_t more = 0;")
     assert list(cpp.breaks(old, new)) == []
 
