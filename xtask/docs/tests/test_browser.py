@@ -45,7 +45,7 @@ def test_a_search_finds_the_guide_and_the_reference(page, query, guide):
         ("gocore_etcd_lock_acquire", "c/lock.html#gocore_etcd_lock_acquire"),
         ("gocore_etcd_kv_get()", "c/keys-and-values.html#gocore_etcd_kv_get"),
         ("register_service", "cpp/registry.html#Client::register_service"),
-        ("gocore::etcd::Lock::on_lost", "cpp/lock_like.html#Losable::on_lost"),
+        ("gocore::etcd::Lock::on_lost", "cpp/common-lock_like.html#Losable::on_lost"),
         ("try_lock", "python/Client.html#gocore_etcd.Client.try_lock"),
         ("aio.Client.lock", "python/aio.Client.html#gocore_etcd.aio.Client.lock"),
         ("Client::lock_with", "rust/gocore_etcd_core/struct.Client.html#method.lock_with"),
