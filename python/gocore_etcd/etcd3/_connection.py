@@ -178,7 +178,7 @@ class Connection:
         # Few programs for python-etcd3 close their clients, so there must be no ResourceWarning. At the end of the
         # interpreter, the modules that this needs may be gone; the client was closed before that.
         with suppress(Exception):
-            self.close(timeout=0)
+            self.close(timeout=0.001)  # a finalizer must not wait for etcd
 
 
 class Connected:

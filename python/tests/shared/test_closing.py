@@ -93,6 +93,13 @@ def test_waiters_instances_and_plain_handles_leave_during_the_wait(client, other
         assert other_client.contenders("k")
 
 
+def test_a_timeout_of_zero_waits_for_the_release_as_usual(client, other_client):
+    lock = client.lock("k")
+    client.close(timeout=0)
+    assert not lock.is_held()
+    assert not other_client.contenders("k")
+
+
 @pytest.mark.parametrize(("ttl", "timeout"), [(4, 2), (2, 5)], ids=["half of the timeout", "the lease"])
 def test_work_that_outlasts_the_wait_is_named_and_gets_no_result(client, other_client, caplog, until, ttl, timeout):  # noqa: PLR0917
     lost = threading.Event()

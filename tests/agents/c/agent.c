@@ -30,7 +30,8 @@ static int lock(const char *key, int64_t ttl_ms, int64_t shared)
     options.ttl_ms = ttl_ms;
     options.shared = shared == 1;
     EMIT("{\"event\":\"waiting\",\"key\":%s}", json_quoted(key));
-    if (gocore_etcd_lock_acquire(client, key, &options, 0, NULL, &lock, &err) != GOCORE_ETCD_STATUS_OK)
+    if (gocore_etcd_lock_acquire(client, key, &options, GOCORE_ETCD_WAIT_FOREVER, NULL, &lock,
+                                 &err) != GOCORE_ETCD_STATUS_OK)
         return emit_failure("lock", err);
     return emit_acquired(lock);
 }
@@ -85,7 +86,8 @@ static int increment_counter(const char *key, int64_t ttl_ms, const char *counte
     const uint8_t *value;
 
     options.ttl_ms = ttl_ms;
-    if (gocore_etcd_lock_acquire(client, key, &options, 0, NULL, &lock, &err) != GOCORE_ETCD_STATUS_OK)
+    if (gocore_etcd_lock_acquire(client, key, &options, GOCORE_ETCD_WAIT_FOREVER, NULL, &lock,
+                                 &err) != GOCORE_ETCD_STATUS_OK)
         return emit_failure("count", err);
     gocore_etcd_kv_get(client, counter, strlen(counter), NULL, 0, &entry, &err);
     if (err == NULL) {

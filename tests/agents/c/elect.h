@@ -60,7 +60,7 @@ static inline int execute_election_command(const char *command, const char *key,
     string_field(line, "identity", identity, sizeof identity);
     if (strcmp(command, "campaign") == 0) {
         EMIT("{\"event\":\"campaigning\",\"key\":%s}", json_quoted(key));
-        gocore_etcd_election_campaign(client, key, identity, &options, 0, NULL, &won, &err);
+        gocore_etcd_election_campaign(client, key, identity, &options, GOCORE_ETCD_WAIT_FOREVER, NULL, &won, &err);
         if (won != NULL)
             emit_leading(won, identity);
     } else if (strcmp(command, "is_leader") == 0) {

@@ -36,6 +36,11 @@ async fn c_programs_hold_locks_and_lead() {
 }
 
 #[tokio::test]
+async fn a_timeout_of_zero_in_c_waits_for_etcd_but_for_no_other_client() {
+    run_program("single_try.c").await;
+}
+
+#[tokio::test]
 async fn the_work_of_a_c_program_runs_only_as_leader_and_one_at_a_time() {
     run_program("election_run.c").await;
 }
@@ -364,7 +369,7 @@ async fn no_text_of_a_failure_is_refused_and_each_is_printed_on_one_line() {
 }
 
 #[tokio::test]
-async fn a_timeout_of_cplusplus_that_has_passed_is_a_single_try_and_never_waits_for_ever() {
+async fn a_timeout_of_zero_in_cplusplus_is_a_single_try_and_one_that_has_passed_waits_for_nothing() {
     run_cplusplus_program("timeouts.cpp").await;
 }
 

@@ -42,7 +42,7 @@ static void lock(void)
     gocore_etcd_lock *lock;
     gocore_etcd_error *err;
     options.ttl_ms = 60000;
-    gocore_etcd_lock_acquire(client, "c", &options, 0, NULL, &lock, &err);
+    gocore_etcd_lock_acquire(client, "c", &options, GOCORE_ETCD_WAIT_FOREVER, NULL, &lock, &err);
     check(err);
     gocore_etcd_lock_unlock(lock, 0, &err);
     check(err);
@@ -65,7 +65,7 @@ static void open_view(void)
         return;
     gocore_etcd_discovery_view(client, "bench", &view, &err);
     check(err);
-    gocore_etcd_service_view_wait_synced(view, 1000, 0, NULL, &err);
+    gocore_etcd_service_view_wait_synced(view, 1000, GOCORE_ETCD_WAIT_FOREVER, NULL, &err);
     check(err);
 }
 

@@ -84,8 +84,6 @@ static void test_refused(etcd::Client &client)
     options.ttl = -1s;
     CHECK(!client.lock_async("k", options, seen.handler(), error));
     CHECK(error.status() == GOCORE_ETCD_STATUS_INVALID_ARGUMENT && seen.destroyed.count() == 1);
-    options = {};
-    options.timeout = std::chrono::hours(24 * 366);
     CHECK(thrown_by([&] { client.lock_async("k", options, seen.handler()); }) == GOCORE_ETCD_STATUS_INVALID_ARGUMENT);
     CHECK(thrown_by([&] { client.lock_async(std::string("a\0b", 3), {}, seen.handler()); }) ==
           GOCORE_ETCD_STATUS_INVALID_ARGUMENT);

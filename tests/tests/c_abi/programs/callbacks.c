@@ -233,30 +233,30 @@ static void test_async_calls(char **argv, gocore_etcd_client *client)
     gocore_etcd_lock *lock;
 
     record_init(&answer);
-    EXPECT(OK, ACQUIRE(client, "cb/a", 0, NULL));
+    EXPECT(OK, ACQUIRE(client, "cb/a", GOCORE_ETCD_WAIT_FOREVER, NULL));
     lock = wait_for_result(&answer, GOCORE_ETCD_STATUS_OK).object;
     CHECK(gocore_etcd_lock_is_held(lock));
     EXPECT(OK, ACQUIRE(client, "cb/a", 100, NULL));
     CHECK(strstr(wait_for_result(&answer, GOCORE_ETCD_STATUS_DEADLINE_EXCEEDED).text, "cb/a") != NULL);
-    EXPECT(OK, ACQUIRE(client, "cb/a", 0, token));
+    EXPECT(OK, ACQUIRE(client, "cb/a", GOCORE_ETCD_WAIT_FOREVER, token));
     gocore_etcd_cancel_token_cancel(token);
     gocore_etcd_cancel_token_free(token);
     wait_for_result(&answer, GOCORE_ETCD_STATUS_CANCELLED);
 
     /* A refused call has freed user_data when it returns. That includes refused names. */
-    REFUSED("key", ACQUIRE(client, NULL, 0, NULL));
+    REFUSED("key", ACQUIRE(client, NULL, GOCORE_ETCD_WAIT_FOREVER, NULL));
     check_not_started(&answer);
-    REFUSED("key", ACQUIRE(client, " / ", 0, NULL));
+    REFUSED("key", ACQUIRE(client, " / ", GOCORE_ETCD_WAIT_FOREVER, NULL));
     check_not_started(&answer);
     REFUSED("subscription", gocore_etcd_kv_watch(client, "k", 1, NULL, on_update, &answer, on_free, NULL, &err));
     check_not_started(&answer);
 
     /* Closing the client ends the call, and no other begins. */
-    EXPECT(OK, ACQUIRE(closing_client, "cb/a", 0, NULL));
+    EXPECT(OK, ACQUIRE(closing_client, "cb/a", GOCORE_ETCD_WAIT_FOREVER, NULL));
     EXPECT(OK, gocore_etcd_client_close(closing_client, 0, &err));
     CHECK(answer.freed == 1);
     wait_for_result(&answer, GOCORE_ETCD_STATUS_CLOSED);
-    EXPECT(CLOSED, ACQUIRE(closing_client, "cb/a", 0, NULL));
+    EXPECT(CLOSED, ACQUIRE(closing_client, "cb/a", GOCORE_ETCD_WAIT_FOREVER, NULL));
     check_not_started(&answer);
     gocore_etcd_client_free(closing_client);
     gocore_etcd_lock_free(lock);
@@ -351,8 +351,9 @@ static void test_close_async(char **argv, gocore_etcd_client *other)
     static struct record done;
     gocore_etcd_lock *lock;
     record_init(&done);
-    EXPECT(OK, gocore_etcd_lock_acquire(other, "cb/close", NULL, 0, NULL, &lock, &err));
-    EXPECT(OK, gocore_etcd_lock_acquire_async(client, "cb/close", NULL, 0, NULL, on_lock_slowly, &answer, on_free, &err));
+    EXPECT(OK, gocore_etcd_lock_acquire(other, "cb/close", NULL, GOCORE_ETCD_WAIT_FOREVER, NULL, &lock, &err));
+    EXPECT(OK, gocore_etcd_lock_acquire_async(client, "cb/close", NULL, GOCORE_ETCD_WAIT_FOREVER, NULL,
+                                              on_lock_slowly, &answer, on_free, &err));
     EXPECT(OK, gocore_etcd_client_close_async(client, 0, on_closed, &done, on_free, &err));
     wait_for_result(&done, GOCORE_ETCD_STATUS_OK);
     wait_for_result(&answer, GOCORE_ETCD_STATUS_CLOSED);
@@ -365,7 +366,7 @@ static void test_client_freed_first(char **argv, gocore_etcd_client *other)
 {
     gocore_etcd_client *client = connect_to(argv);
     watch(&one, client, "/cb/alone", NULL);
-    EXPECT(OK, ACQUIRE(client, "cb/alone", 0, NULL));
+    EXPECT(OK, ACQUIRE(client, "cb/alone", GOCORE_ETCD_WAIT_FOREVER, NULL));
     gocore_etcd_client_free(client);
     gocore_etcd_lock_free(wait_for_result(&answer, GOCORE_ETCD_STATUS_OK).object);
     wait_for_calls(&one.record, 1);

@@ -80,7 +80,7 @@ static void test_daemon(char **argv, int32_t callbacks)
     managers[1] = read_settings(NULL, argv[2]);
     managers[2] = read_settings(client, NULL);
     EXPECT(OK, gocore_etcd_kv_watch(client, "/daemon", 7, NULL, on_update, NULL, NULL, &watch, &err));
-    EXPECT(OK, gocore_etcd_lock_acquire(client, "daemon", NULL, 0, NULL, &lock, &err));
+    EXPECT(OK, gocore_etcd_lock_acquire(client, "daemon", NULL, GOCORE_ETCD_WAIT_FOREVER, NULL, &lock, &err));
     gocore_etcd_subscription_free(watch);
     EXPECT(OK, gocore_etcd_client_finish(client, 0, &err));
     gocore_etcd_client_free(client);

@@ -143,13 +143,13 @@ static void test_view(gocore_etcd_client *client)
     CHECK(gocore_etcd_service_view_pick(view) == NULL && gocore_etcd_service_view_revision(view) > 0);
     EXPECT(DEADLINE_EXCEEDED, gocore_etcd_service_view_wait_synced(view, 1, 50, NULL, &err));
     gocore_etcd_cancel_token_cancel(token);
-    EXPECT(CANCELLED, gocore_etcd_service_view_wait_synced(view, 1, 0, token, &err));
+    EXPECT(CANCELLED, gocore_etcd_service_view_wait_synced(view, 1, GOCORE_ETCD_WAIT_FOREVER, token, &err));
     gocore_etcd_cancel_token_free(token);
     record_init(&record);
     EXPECT(OK, gocore_etcd_service_view_on_change(view, on_change, &record, on_free, &subscription, &err));
     wait_for_calls(&record, 1);
     one = register_instance(client, "c/viewed", "one");
-    EXPECT(OK, gocore_etcd_service_view_wait_synced(view, 1, 0, NULL, &err));
+    EXPECT(OK, gocore_etcd_service_view_wait_synced(view, 1, GOCORE_ETCD_WAIT_FOREVER, NULL, &err));
     wait_for_calls(&record, 2);
     CHECK(record.calls[0].number == 0 && record.calls[1].number == 1 && gocore_etcd_service_view_age(view) == 0);
 

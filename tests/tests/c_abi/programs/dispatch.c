@@ -48,7 +48,8 @@ static void test_poll_loop(gocore_etcd_client *client, gocore_etcd_client *other
     EXPECT(OK, gocore_etcd_client_dispatch(client, 0, 0, &count, &err));
     CHECK(count == 0);
     record_init(&locked);
-    EXPECT(OK, gocore_etcd_lock_acquire_async(client, "loop", NULL, 0, NULL, on_lock, &locked, on_free, &err));
+    EXPECT(OK, gocore_etcd_lock_acquire_async(client, "loop", NULL, GOCORE_ETCD_WAIT_FOREVER, NULL, on_lock, &locked,
+                                              on_free, &err));
     dispatch(client, 1);
     CHECK(pthread_equal(locked.calls[0].thread, pthread_self()));
     lock = wait_for_result(&locked, GOCORE_ETCD_STATUS_OK).object;

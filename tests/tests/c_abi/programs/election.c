@@ -130,11 +130,13 @@ static void test_lead_and_lose(gocore_etcd_client *client)
     CHECK(second == NULL);
     EXPECT(DEADLINE_EXCEEDED, gocore_etcd_election_campaign(client, "c/lead", "two", NULL, 100, NULL, &second, &err));
     gocore_etcd_cancel_token_cancel(token);
-    EXPECT(CANCELLED, gocore_etcd_election_campaign(client, "c/lead", "two", NULL, 0, token, &second, &err));
-    EXPECT(CANCELLED, gocore_etcd_leadership_wait_lost(leadership, 0, token, &err));
+    EXPECT(CANCELLED, gocore_etcd_election_campaign(client, "c/lead", "two", NULL, GOCORE_ETCD_WAIT_FOREVER, token,
+                                                    &second, &err));
+    EXPECT(CANCELLED, gocore_etcd_leadership_wait_lost(leadership, GOCORE_ETCD_WAIT_FOREVER, token, &err));
     gocore_etcd_cancel_token_free(token);
     record_init(&record);
-    EXPECT(OK, gocore_etcd_election_campaign_async(client, "c/lead", "two", NULL, 0, NULL, on_campaign, &record, on_free,
+    EXPECT(OK, gocore_etcd_election_campaign_async(client, "c/lead", "two", NULL, GOCORE_ETCD_WAIT_FOREVER, NULL,
+                                                   on_campaign, &record, on_free,
                                                    &err));
     wait_for_key_count(client, CONTENDER_PREFIX("c/lead"), 2);
     EXPECT(OK, gocore_etcd_leadership_resign_async(leadership, 0, on_done, &resigned, on_free, &err));

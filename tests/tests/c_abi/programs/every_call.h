@@ -167,7 +167,7 @@ static inline gocore_etcd_lock *a_lock(struct call *call)
     gocore_etcd_lock_options options = GOCORE_ETCD_LOCK_OPTIONS_INIT;
     gocore_etcd_lock *lock;
     options.ttl_ms = TTL_MS;
-    EXPECT(OK, gocore_etcd_lock_acquire(call->client, "a", &options, 0, NULL, &lock, &err));
+    EXPECT(OK, gocore_etcd_lock_acquire(call->client, "a", &options, GOCORE_ETCD_WAIT_FOREVER, NULL, &lock, &err));
     return lock;
 }
 
@@ -195,7 +195,8 @@ static inline const gocore_etcd_election_options *a_election_options(struct call
 static inline gocore_etcd_leadership *a_leadership(struct call *call)
 {
     gocore_etcd_leadership *leadership;
-    EXPECT(OK, gocore_etcd_election_campaign(call->client, "a", "me", a_election_options(call), 0, NULL, &leadership, &err));
+    EXPECT(OK, gocore_etcd_election_campaign(call->client, "a", "me", a_election_options(call),
+                                             GOCORE_ETCD_WAIT_FOREVER, NULL, &leadership, &err));
     return leadership;
 }
 

@@ -49,10 +49,10 @@ static void in_the_child(void)
     char *json;
 
     EXPECT(WRONG_CONTEXT, gocore_etcd_kv_get(client, "/fork", 5, NULL, 0, &entry, &err));
-    EXPECT(WRONG_CONTEXT, gocore_etcd_lock_acquire(client, "f2", NULL, 0, NULL, &other, &err));
+    EXPECT(WRONG_CONTEXT, gocore_etcd_lock_acquire(client, "f2", NULL, GOCORE_ETCD_WAIT_FOREVER, NULL, &other, &err));
     CHECK(other == NULL);
     EXPECT(WRONG_CONTEXT, gocore_etcd_lock_unlock(lock, 0, &err));
-    EXPECT(WRONG_CONTEXT, gocore_etcd_lock_wait_lost(lock, 0, NULL, &err));
+    EXPECT(WRONG_CONTEXT, gocore_etcd_lock_wait_lost(lock, GOCORE_ETCD_WAIT_FOREVER, NULL, &err));
     CHECK(!gocore_etcd_lock_is_held(lock) && gocore_etcd_lock_token(lock) > 0);
     EXPECT(WRONG_CONTEXT, gocore_etcd_leadership_proclaim(leadership, "child", 0, &err));
     CHECK(!gocore_etcd_leadership_is_leader(leadership) && gocore_etcd_leadership_token(leadership) > 0);
@@ -226,10 +226,12 @@ static void test_fork_in_dispatched_callback(void)
     pid_t child = -1;
     size_t count;
 
-    EXPECT(OK, gocore_etcd_lock_acquire_async(dispatching, "fd/0", NULL, 0, NULL, on_acquired_fork, &child,
+    EXPECT(OK, gocore_etcd_lock_acquire_async(dispatching, "fd/0", NULL, GOCORE_ETCD_WAIT_FOREVER, NULL,
+                                              on_acquired_fork, &child,
                                               count_dispatch_free, &err));
     CHECK(poll(&readable, 1, 30000) == 1);
-    EXPECT(OK, gocore_etcd_lock_acquire_async(dispatching, "fd/1", NULL, 0, NULL, on_acquired, NULL, NULL, &err));
+    EXPECT(OK, gocore_etcd_lock_acquire_async(dispatching, "fd/1", NULL, GOCORE_ETCD_WAIT_FOREVER, NULL, on_acquired,
+                                              NULL, NULL, &err));
     /* When this call returns, the previous response has most likely arrived too, so that two callbacks are due. */
     EXPECT(OK, gocore_etcd_lock_acquire(dispatching, "fd/after", NULL, 20000, NULL, &after, &err));
     gocore_etcd_lock_free(after);
@@ -241,7 +243,8 @@ static void test_fork_in_dispatched_callback(void)
     while (callbacks_run < 2)
         EXPECT(OK, gocore_etcd_client_dispatch(dispatching, 0, 20000, &count, &err));
     CHECK(poll(&readable, 1, 0) == 0);
-    EXPECT(OK, gocore_etcd_lock_acquire_async(dispatching, "fd/1", NULL, 0, NULL, on_acquired, NULL, NULL, &err));
+    EXPECT(OK, gocore_etcd_lock_acquire_async(dispatching, "fd/1", NULL, GOCORE_ETCD_WAIT_FOREVER, NULL, on_acquired,
+                                              NULL, NULL, &err));
     CHECK(poll(&readable, 1, 30000) == 1);
     EXPECT(OK, gocore_etcd_client_dispatch(dispatching, 0, 0, &count, &err));
     CHECK(count == 1 && callbacks_run == 3);

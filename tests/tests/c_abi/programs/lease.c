@@ -30,7 +30,7 @@ static void test_keep_alive_and_release(gocore_etcd_client *client)
     put_with_lease(client, "/lease/kept", gocore_etcd_lease_id(lease));
     EXPECT_WITHOUT_ERROR(DEADLINE_EXCEEDED, gocore_etcd_lease_wait_lost(lease, 50, NULL, &err));
     gocore_etcd_cancel_token_cancel(token);
-    EXPECT(CANCELLED, gocore_etcd_lease_wait_lost(lease, 0, token, &err));
+    EXPECT(CANCELLED, gocore_etcd_lease_wait_lost(lease, GOCORE_ETCD_WAIT_FOREVER, token, &err));
     gocore_etcd_cancel_token_free(token);
     EXPECT(OK, gocore_etcd_lease_release(lease, 0, &err));
     EXPECT(OK, gocore_etcd_lease_release(lease, 5000, &err));
@@ -63,7 +63,7 @@ static void test_loss(gocore_etcd_client *client)
     EXPECT(OK, gocore_etcd_leases_revoke(client, gocore_etcd_lease_id(lease), 0, &err));
     CHECK(wait_until_freed(&done) == 1 && !gocore_etcd_lease_is_alive(lease));
     CHECK(gocore_etcd_lease_loss_reason(lease) == GOCORE_ETCD_LOSS_DELETED);
-    EXPECT(OK, gocore_etcd_lease_wait_lost(lease, 0, NULL, &err));
+    EXPECT(OK, gocore_etcd_lease_wait_lost(lease, GOCORE_ETCD_WAIT_FOREVER, NULL, &err));
     gocore_etcd_subscription_free(subscription);
     gocore_etcd_lease_free(lease);
 }

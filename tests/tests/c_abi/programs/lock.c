@@ -51,7 +51,7 @@ static void held_and_released(gocore_etcd_client *client)
     EXPECT(OK, gocore_etcd_lock_unlock(lock, 0, &err));
     EXPECT(OK, gocore_etcd_lock_unlock(lock, 5000, &err));
     CHECK(!gocore_etcd_lock_is_held(lock) && gocore_etcd_lock_loss_reason(lock) == 0);
-    EXPECT(OK, gocore_etcd_lock_wait_lost(lock, 0, NULL, &err));
+    EXPECT(OK, gocore_etcd_lock_wait_lost(lock, GOCORE_ETCD_WAIT_FOREVER, NULL, &err));
     revision = 7;
     EXPECT(LOST, gocore_etcd_lock_put(lock, "/l/guarded", 10, "3", 1, NULL, 0, &revision, &err));
     CHECK(revision == 0);
@@ -148,7 +148,8 @@ static void *wait_until_cancelled(void *argument)
 {
     struct waiter *waiter = argument;
     gocore_etcd_lock *lock;
-    EXPECT(CANCELLED, gocore_etcd_lock_acquire(waiter->client, "c/cancel", NULL, 0, waiter->token, &lock, &err));
+    EXPECT(CANCELLED, gocore_etcd_lock_acquire(waiter->client, "c/cancel", NULL, GOCORE_ETCD_WAIT_FOREVER,
+                                               waiter->token, &lock, &err));
     CHECK(lock == NULL);
     return NULL;
 }
@@ -171,7 +172,7 @@ static void client_freed_during_a_call(char **argv, gocore_etcd_client *other)
     wait_for_key_count(other, CONTENDER_PREFIX("c/cancel"), 1);
     /* With a token that is already cancelled, a call returns at once. */
     CHECK(gocore_etcd_cancel_token_is_cancelled(waiter.token));
-    EXPECT(CANCELLED, gocore_etcd_lock_wait_lost(lock, 0, waiter.token, &err));
+    EXPECT(CANCELLED, gocore_etcd_lock_wait_lost(lock, GOCORE_ETCD_WAIT_FOREVER, waiter.token, &err));
     gocore_etcd_cancel_token_free(waiter.token);
     gocore_etcd_lock_free(lock);
 }
@@ -180,7 +181,7 @@ static void *wait_for_loss(void *argument)
 {
     struct waiter *waiter = argument;
     __atomic_store_n(&waiter->has_started, 1, __ATOMIC_RELEASE);
-    EXPECT(OK, gocore_etcd_lock_wait_lost(waiter->lock, 0, NULL, &err));
+    EXPECT(OK, gocore_etcd_lock_wait_lost(waiter->lock, GOCORE_ETCD_WAIT_FOREVER, NULL, &err));
     return NULL;
 }
 

@@ -72,7 +72,7 @@ static void test_put_if_absent_and_wait_for(const etcd::Client &client)
     kv.put_if_absent_async("/own/ready", "second", {}, [&](int64_t at, const etcd::Error &error) { created.add(error ? -1 : at); });
     CHECK(created.nth(0) == 0 && kv.wait_for("/own/ready").value == "first");
     for (int n = 0; n < 20; n++)
-        CHECK(kv.wait_for("/own/ready", std::chrono::steady_clock::now() - 1s).value == "first");
+        CHECK(kv.wait_for("/own/ready", 0s).value == "first");
     etcd::CancelToken cancel;
     cancel.cancel();
     CHECK(thrown_by([&] { return kv.wait_for("/own/never", {}, &cancel); }) == GOCORE_ETCD_STATUS_CANCELLED);

@@ -39,7 +39,8 @@ static void test_panic_in_connect(char **argv)
 /* The callback still runs exactly once, and gets the error. */
 static void test_panic_in_lock_acquire(gocore_etcd_client *client)
 {
-    EXPECT(OK, gocore_etcd_lock_acquire_async(client, "panic", NULL, 0, NULL, on_lock, &record, on_free, &err));
+    EXPECT(OK, gocore_etcd_lock_acquire_async(client, "panic", NULL, GOCORE_ETCD_WAIT_FOREVER, NULL, on_lock, &record,
+                                              on_free, &err));
     wait_for_result(&record, GOCORE_ETCD_STATUS_INTERNAL);
     EXPECT(OK, gocore_etcd_lock_acquire_async(client, "panic", NULL, 20000, NULL, on_lock, &record, on_free, &err));
     gocore_etcd_lock_free(wait_for_result(&record, GOCORE_ETCD_STATUS_OK).object);
@@ -51,7 +52,7 @@ static void test_panic_in_subscription(gocore_etcd_client *client)
 {
     gocore_etcd_subscription *subscription, *next;
     gocore_etcd_lock *lock;
-    EXPECT(OK, gocore_etcd_lock_acquire(client, "panic", NULL, 0, NULL, &lock, &err));
+    EXPECT(OK, gocore_etcd_lock_acquire(client, "panic", NULL, GOCORE_ETCD_WAIT_FOREVER, NULL, &lock, &err));
     EXPECT(OK, gocore_etcd_lock_on_lost(lock, on_lost, &record, on_free, &subscription, &err));
     CHECK(delete_prefix(client, "/go-core/locks/panic/") == 1 && wait_until_freed(&record) == 0);
     EXPECT(OK, gocore_etcd_subscription_cancel_wait(subscription, 10000, &err));

@@ -127,7 +127,8 @@ static void the_library_goes_on_while_a_signal_handler_interrupts_short_calls(co
     const auto client = etcd::Client::connect(config);
     gocore_etcd_kv_view *view = nullptr;
     CHECK(gocore_etcd_kv_view_new(client.get(), "/short", 6, nullptr, &view, nullptr) == GOCORE_ETCD_STATUS_OK);
-    CHECK(gocore_etcd_kv_view_wait_synced(view, 0, 0, nullptr, nullptr) == GOCORE_ETCD_STATUS_OK);
+    CHECK(gocore_etcd_kv_view_wait_synced(view, 0, GOCORE_ETCD_WAIT_FOREVER, nullptr,
+                                          nullptr) == GOCORE_ETCD_STATUS_OK);
     gocore_etcd_subscription *watch = nullptr;
     const gocore_etcd_kv_watch_callback ignore = [](void *, const gocore_etcd_kv_update *) {};
     CHECK(gocore_etcd_kv_watch(client.get(), "/short", 6, nullptr, ignore, nullptr, nullptr, &watch, nullptr) ==

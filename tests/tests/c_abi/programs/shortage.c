@@ -170,8 +170,9 @@ static void *run(void *arguments)
     client = connect_lazily(argv);
     lock_options.ttl_ms = election_options.ttl_ms = register_options.ttl_ms = TTL_MS;
     descriptor.name = "shop", descriptor.id = "1", descriptor.address = "shop:80";
-    EXPECT(OK, gocore_etcd_lock_acquire(client, "held", &lock_options, 0, NULL, &lock, &err));
-    EXPECT(OK, gocore_etcd_election_campaign(client, "led", "me", &election_options, 0, NULL, &leadership, &err));
+    EXPECT(OK, gocore_etcd_lock_acquire(client, "held", &lock_options, GOCORE_ETCD_WAIT_FOREVER, NULL, &lock, &err));
+    EXPECT(OK, gocore_etcd_election_campaign(client, "led", "me", &election_options, GOCORE_ETCD_WAIT_FOREVER, NULL,
+                                             &leadership, &err));
     EXPECT(OK, gocore_etcd_lease_grant(client, TTL_MS, 0, &lease, &err));
     EXPECT(OK, gocore_etcd_registry_register(client, &descriptor, &register_options, 0, &registration, &err));
     EXPECT(OK, gocore_etcd_discovery_view(client, "shop", &view, &err));

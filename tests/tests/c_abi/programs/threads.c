@@ -25,7 +25,7 @@ static void *on_a_small_stack(void *client)
 {
     gocore_etcd_lock *lock;
     send_get_requests(client);
-    EXPECT(OK, gocore_etcd_lock_acquire(client, LOCK, NULL, 0, NULL, &lock, &err));
+    EXPECT(OK, gocore_etcd_lock_acquire(client, LOCK, NULL, GOCORE_ETCD_WAIT_FOREVER, NULL, &lock, &err));
     send_get_requests(client);
     EXPECT(OK, gocore_etcd_lock_unlock(lock, 0, &err));
     gocore_etcd_lock_free(lock);
@@ -51,7 +51,8 @@ static void *waits_for_the_lock(void *client)
     gocore_etcd_lock *lock;
     send_get_requests(client);
     atomic_store(&started, 1);
-    EXPECT(CANCELLED, gocore_etcd_lock_acquire(client, LOCK, NULL, 0, cancel_token, &lock, &err));
+    EXPECT(CANCELLED, gocore_etcd_lock_acquire(client, LOCK, NULL, GOCORE_ETCD_WAIT_FOREVER, cancel_token, &lock,
+                                               &err));
     CHECK(lock == NULL);
     atomic_store(&returned, 1);
     pthread_testcancel();
@@ -65,7 +66,7 @@ static void test_cancelled_threads(gocore_etcd_client *client)
     gocore_etcd_lock *held;
     pthread_t thread;
     void *thread_result;
-    EXPECT(OK, gocore_etcd_lock_acquire(client, LOCK, NULL, 0, NULL, &held, &err));
+    EXPECT(OK, gocore_etcd_lock_acquire(client, LOCK, NULL, GOCORE_ETCD_WAIT_FOREVER, NULL, &held, &err));
     cancel_token = gocore_etcd_cancel_token_new();
     CHECK(pthread_create(&thread, NULL, waits_for_the_lock, client) == 0);
     /* Let the thread be alone in the library for a while, so that it runs the library's I/O, in system calls that are

@@ -1,5 +1,6 @@
 // Timeouts, as durations and as points in time, also if they have already passed.
 #include "check.hpp"
+#include "unreachable.h"
 
 #include <atomic>
 #include <cmath>
@@ -18,16 +19,18 @@ static_assert(etcd::Duration(std::chrono::duration<double>(0.1)) == 100ms);
 static_assert(etcd::Duration(std::chrono::duration<int, std::ratio<1, 3>>(1)) == 334ms && etcd::Duration(1ns) == 1ms);
 static_assert(etcd::Duration(std::chrono::hours::max()) == std::chrono::milliseconds::max());
 
-/// `for_wait` and `for_request` are the `timeout_ms` for C, where 0 is the default and -1 is no timeout.
+/// `for_wait` and `for_request` are the `timeout_ms` for C, where 0 is a single try and -1 is no timeout.
+static bool is(etcd::Timeout timeout, int64_t milliseconds)
+{
+    return timeout.for_wait() == milliseconds && timeout.for_request() == milliseconds;
+}
+
 static void test_rounding()
 {
-    const auto is = [](etcd::Timeout timeout, int64_t milliseconds) {
-        return !timeout.is_single_try() && timeout.for_wait() == milliseconds && timeout.for_request() == milliseconds;
-    };
     CHECK(is(1ns, 1) && is(1001us, 2) && is(1e-9s, 1) && is(2.5s, 2500) && is(etcd::Duration(2s), 2000));
-    CHECK(is({}, 0) && is(etcd::wait_forever, GOCORE_ETCD_WAIT_FOREVER));
-    for (const etcd::Timeout timeout : std::initializer_list<etcd::Timeout>{0ms, 0.0s, -1ns, -0.9ms, -1ms})
-        CHECK(timeout.is_single_try());
+    CHECK(etcd::Timeout().for_request() == 0 && etcd::Timeout().for_wait() == GOCORE_ETCD_WAIT_FOREVER);
+    CHECK(is(etcd::wait_forever, GOCORE_ETCD_WAIT_FOREVER) && is(0ms, 0) && is(0.0s, 0));
+    CHECK(is(-1ns, 1) && is(-0.9ms, 1) && is(-1ms, 1) && is(Clock::now(), 1));
 }
 
 template <typename... Durations> static void test_max_is_no_timeout()
@@ -51,13 +54,11 @@ static void test_any_duration(char **argv)
     CHECK(thrown_by([&] { return client.lease(std::chrono::hours::max()); }) == GOCORE_ETCD_STATUS_INVALID_ARGUMENT);
 }
 
-/// Timeouts that do not fit into milliseconds or into a difference of points in time. A single try is a call whose
-/// timeout has already passed.
+/// Timeouts that do not fit into C's range, into milliseconds or into a difference of points in time.
 static void test_huge_timeouts()
 {
-    CHECK(etcd::Timeout(Clock::time_point::max()).for_wait() == GOCORE_ETCD_WAIT_FOREVER);
-    for (const etcd::Timeout timeout : {etcd::Timeout(std::chrono::hours::min()), etcd::Timeout(Clock::time_point::min())})
-        CHECK(timeout.is_single_try());
+    CHECK(is(Clock::time_point::max(), GOCORE_ETCD_WAIT_FOREVER) && is(366 * 24h, GOCORE_ETCD_WAIT_FOREVER));
+    CHECK(is(std::chrono::hours::min(), 1) && is(Clock::time_point::min(), 1));
 }
 
 /// Converts to every type, as the values of some JSON libraries do.
@@ -84,9 +85,10 @@ static void test_classes_that_convert_to_times()
     CHECK(left > 50min && left <= 1h);
 }
 
-/// With a timeout that has passed, a call does not wait for other owners, but acquires what is free.
-static void test_past_deadline(etcd::Client &client, const etcd::Timeout &timeout)
+/// With a timeout of zero, a call does not wait for other owners, but acquires what is free.
+static void test_single_try(etcd::Client &client)
 {
+    const etcd::Timeout timeout = 0ms;
     auto held = client.lock("limits");
     const auto leadership = client.campaign("limits", "first");
     const auto began = Clock::now();
@@ -113,6 +115,34 @@ static void test_past_deadline(etcd::Client &client, const etcd::Timeout &timeou
     CHECK(client.lock("limits", lock).is_held() && client.campaign("limits", "second", candidate).is_leader());
     // No call has waited until a lease expired, which takes 30 s for a lock.
     CHECK(Clock::now() - began < 25s);
+}
+
+static void test_a_time_that_has_run_out_does_not_wait_for_etcd(const etcd::Timeout &timeout)
+{
+    etcd::Config config;
+    config.endpoints = {unreachable_endpoint("")};
+    config.lazy = true;
+    // A call that waited for this would outlast the test.
+    config.request_timeout = 1h;
+    const auto client = etcd::Client::connect(config);
+    const auto gives_up = [](auto call) {
+        const gocore_etcd_status status = thrown_by(call);
+        return status == GOCORE_ETCD_STATUS_DEADLINE_EXCEEDED || status == GOCORE_ETCD_STATUS_UNAVAILABLE;
+    };
+    CHECK(gives_up([&] { return client.kv().get("/late", {0, timeout}); }));
+    CHECK(gives_up([&] { return client.kv().put("/late", "v", {0, timeout}); }));
+    CHECK(gives_up([&] { return client.kv().wait_for("/late", timeout); }));
+    CHECK(gives_up([&] { return client.discover("late", timeout); }));
+    CHECK(gives_up([&] { return client.lock("late", {30s, timeout}); }));
+    CHECK(gives_up([&] { return client.try_campaign("late", "me", {30s, timeout}); }));
+}
+
+static void test_a_late_release_takes_effect(const etcd::Client &client)
+{
+    const auto lock = client.lock("late", {1h});
+    etcd::Error ignored;
+    lock.unlock(-1s, ignored);
+    CHECK(!lock.is_held() && client.lock("late", {30s, 60s}).is_held());
 }
 
 /// A call waits until a point in time in the future, no matter when the options were created.
@@ -157,13 +187,14 @@ int main(int, char **argv)
     test_max_is_no_timeout<nanoseconds, milliseconds, hours, duration<float>, duration<int32_t>, duration<uint64_t>>();
     test_max_is_no_timeout<duration<int32_t, std::nano>, duration<int32_t, std::milli>, duration<uint32_t, std::micro>>();
     test_any_duration(argv);
-    test_past_deadline(client, 0ms);
-    test_past_deadline(client, -1ns);
-    test_past_deadline(client, Clock::now());
-    test_past_deadline(client, -1ms);
-    test_past_deadline(client, -1h);
+    test_single_try(client);
+    test_a_time_that_has_run_out_does_not_wait_for_etcd(-1ns);
+    test_a_time_that_has_run_out_does_not_wait_for_etcd(Clock::now());
+    test_a_late_release_takes_effect(client);
     test_future_deadline(client);
     test_no_timeout(client);
-    client.close(Clock::now() + 60s);
+    // Zero waits for the release as usual.
+    const auto held = client.lock("closing");
+    client.close(0s);
     return 0;
 }
