@@ -26,7 +26,7 @@ jobs:
             3.11
       # For the newest CPython and the free-threaded one.
       - uses: mamba-org/setup-micromamba@v3
-      - run: sudo apt-get install --yes abigail-tools clang fish libfmt-dev libgrpc++-dev valgrind zsh
+      - run: sudo apt-get install --yes clang fish libfmt-dev libgrpc++-dev valgrind zsh
       # For AddressSanitizer, and for the new layout of cargo's build folder.
       - run: rustup toolchain install nightly --profile minimal --no-self-update
       - name: Choose and print the seeds of this run
@@ -77,7 +77,7 @@ jobs:
           # The released commits too.
           fetch-depth: 0
       - uses: ./.github/actions/setup
-      - run: sudo apt-get install --yes abigail-tools libgrpc++-dev libfmt-dev libuv1-dev
+      - run: sudo apt-get install --yes libgrpc++-dev libfmt-dev libuv1-dev
       - run: cargo xtask compat
 
   advisories-and-licences:

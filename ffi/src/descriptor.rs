@@ -46,9 +46,7 @@ pub struct gocore_etcd_descriptor {
 }
 
 // SAFETY: repr(C), begins with the size; numbers and raw pointers.
-unsafe impl VersionedStruct for gocore_etcd_descriptor {
-    const FIRST_VERSION_SIZE: usize = std::mem::offset_of!(Self, metadata_len) + size_of::<usize>();
-}
+unsafe impl VersionedStruct for gocore_etcd_descriptor {}
 
 pub(crate) fn read(op: &'static str, descriptor: *const gocore_etcd_descriptor) -> Result<Descriptor> {
     let given =

@@ -9,8 +9,7 @@ use gocore_etcd_core::bridge::invalid;
 use gocore_etcd_core::{ClientConfig, Pem, Result, TlsConfig};
 
 use crate::common::args::{
-    VersionedStruct, array, bytes, enum_value, flag, milliseconds, must_be_zero, optional_string, string,
-    versioned_struct,
+    VersionedStruct, array, bytes, enum_value, flag, milliseconds, optional_string, string, versioned_struct,
 };
 use crate::descriptor::{gocore_etcd_metadata, metadata};
 
@@ -53,9 +52,7 @@ pub struct gocore_etcd_tls_config {
 }
 
 // SAFETY: repr(C), begins with the size; numbers and raw pointers.
-unsafe impl VersionedStruct for gocore_etcd_tls_config {
-    const FIRST_VERSION_SIZE: usize = std::mem::offset_of!(Self, server_name) + size_of::<usize>();
-}
+unsafe impl VersionedStruct for gocore_etcd_tls_config {}
 
 /// How a client reaches etcd.
 #[derive(Clone, Copy)]
@@ -90,14 +87,10 @@ pub struct gocore_etcd_client_config {
     pub keep_alive_timeout_ms: i64,
     /// Where callbacks run: GOCORE_ETCD_CALLBACKS_THREADS or GOCORE_ETCD_CALLBACKS_DISPATCH.
     pub callbacks: i32,
-    /// Must be zero.
-    pub reserved: i32,
     /// 1: connecting returns at once and continues in the background, so that a program can start while etcd is
     /// unavailable. Problems that only the server can detect, such as a wrong password, are reported by later calls and
     /// in the log. 0: connecting returns when a connection works.
     pub lazy: i32,
-    /// Must be zero.
-    pub reserved_2: i32,
     /// How long closing may take if gocore_etcd_client_close and gocore_etcd_client_finish get no timeout. 0: their
     /// defaults.
     pub close_timeout_ms: i64,
@@ -115,9 +108,7 @@ pub struct gocore_etcd_client_config {
 }
 
 // SAFETY: repr(C), begins with the size; numbers and raw pointers.
-unsafe impl VersionedStruct for gocore_etcd_client_config {
-    const FIRST_VERSION_SIZE: usize = std::mem::offset_of!(Self, reserved) + size_of::<i32>();
-}
+unsafe impl VersionedStruct for gocore_etcd_client_config {}
 
 /// A client's configuration: the settings of the core, and those that only the C library has.
 pub(crate) struct Settings {
@@ -165,8 +156,6 @@ pub(crate) fn read(op: &'static str, config: *const gocore_etcd_client_config) -
     let dispatched = enum_value(op, "config.callbacks", given.callbacks, &choices)?;
     let config = config.lazy(flag(op, "config.lazy", given.lazy)?);
     let config = config.cache_dir(optional_string(op, "config.cache_dir", given.cache_dir)?.unwrap_or_default());
-    must_be_zero(op, "config.reserved", given.reserved)?;
-    must_be_zero(op, "config.reserved_2", given.reserved_2)?;
     let close_timeout = ms("config.close_timeout_ms", given.close_timeout_ms)?;
     Ok(Settings { core: config, dispatched, close_timeout })
 }

@@ -11,7 +11,7 @@ use gocore_etcd_core::{Error, ErrorKind};
 use crate::common::args::read_handle_or;
 use crate::common::out;
 
-/// The result of a call. The numbers are fixed. A newer library may return one that is not listed here.
+/// The result of a call. The numbers are fixed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[repr(i32)]
 pub enum gocore_etcd_status {

@@ -41,9 +41,7 @@ pub struct gocore_etcd_publish_options {
 }
 
 // SAFETY: repr(C), begins with the size; numbers.
-unsafe impl VersionedStruct for gocore_etcd_publish_options {
-    const FIRST_VERSION_SIZE: usize = std::mem::offset_of!(Self, background) + size_of::<i32>();
-}
+unsafe impl VersionedStruct for gocore_etcd_publish_options {}
 
 fn publish(
     op: &'static str,

@@ -7,7 +7,7 @@ use std::ffi::c_void;
 use gocore_etcd_core::bridge::range_starting_at;
 use gocore_etcd_core::{Range, Result, SortBy, WatchOptions};
 
-use crate::common::args::{VersionedStruct, bytes, enum_value, flag, invalid_argument, must_be_zero, versioned_struct};
+use crate::common::args::{VersionedStruct, bytes, enum_value, flag, invalid_argument, versioned_struct};
 
 /// Only this key. This is the default.
 pub const GOCORE_ETCD_SCOPE_KEY: i32 = 0;
@@ -73,8 +73,6 @@ pub struct gocore_etcd_range_options {
     pub start_revision: i64,
     /// 1: each change includes the previous key-value pair (gocore_etcd_kv_update_prev_kv). For watching.
     pub prev_kv: i32,
-    /// Must be zero.
-    pub reserved: i32,
     /// For GOCORE_ETCD_SCOPE_PREFIX: reads the rest of a prefix. With the key "/jobs/17" and a `prefix_len` of 6, the
     /// range has the keys below "/jobs/" from "/jobs/17" on, that one included. 0 is all of `key`; -1 is no prefix, so
     /// that the range has all keys from `key` on.
@@ -82,8 +80,6 @@ pub struct gocore_etcd_range_options {
     /// 1: any member may answer from its own data, without consulting the others (a serializable read). This also works
     /// while the cluster has no quorum, and the response may be older than the last write. For reading.
     pub serializable: i32,
-    /// Must be zero.
-    pub reserved_2: i32,
     /// 1: leaves out puts. Snapshots are complete nevertheless, and a coalesced update may be empty. For watching.
     pub no_put: i32,
     /// 1: leaves out deletes, in the same way. For watching.
@@ -103,9 +99,7 @@ pub struct gocore_etcd_range_options {
 }
 
 // SAFETY: repr(C), begins with the size; numbers and raw pointers.
-unsafe impl VersionedStruct for gocore_etcd_range_options {
-    const FIRST_VERSION_SIZE: usize = std::mem::offset_of!(Self, max_create_revision) + size_of::<i64>();
-}
+unsafe impl VersionedStruct for gocore_etcd_range_options {}
 
 /// What a range is used for. Each use allows other options.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -224,8 +218,6 @@ fn build_range(
     }
     let with_previous = flag(op, format_args!("{name}.prev_kv"), given.prev_kv)?;
     let serializable = flag(op, format_args!("{name}.serializable"), given.serializable)?;
-    must_be_zero(op, format_args!("{name}.reserved"), given.reserved)?;
-    must_be_zero(op, format_args!("{name}.reserved_2"), given.reserved_2)?;
     if given.prefix_len != 0 && given.scope != GOCORE_ETCD_SCOPE_PREFIX {
         return Err(invalid_argument(op, format_args!("{name}.prefix_len"), "given without GOCORE_ETCD_SCOPE_PREFIX"));
     }

@@ -38,7 +38,7 @@ inline Arguments parse_args(gocore_etcd_config_manager *manager, int argc, const
         CArray<gocore_etcd_config_flag> c_flags(flags.size());
         for (const Flag &flag : flags)
             c_flags.add({c_string(flag.path, message, error), c_string(flag.description, message, error),
-                         flag.secret, /*reserved=*/0});
+                         flag.secret});
         // C changes the array, but not the strings.
         CArray<char *> args(argv != nullptr && argc > 0 ? static_cast<size_t>(argc) : 0);
         for (int n = 0; argv != nullptr && n < argc; ++n)

@@ -3,6 +3,7 @@
 use std::collections::HashSet;
 use std::fs;
 use std::path::Path;
+use std::process::Command;
 
 use gocore_etcd_tests::needs;
 use gocore_etcd_tests::needs::Need;
@@ -70,6 +71,24 @@ fn the_inline_namespace_has_the_minor_version() {
              static_assert(std::is_same_v<gocore::etcd::Timeout, gocore::etcd::{version}{suffix}::Timeout>);\n"
         );
         assert_compiles(compiler, dir.path(), "cpp", &program);
+    }
+}
+
+/// The name of a function has its parameters, but not its result.
+#[test]
+fn a_function_that_returns_one_of_our_types_has_the_minor_version_in_its_symbol() {
+    needs!(Cplusplus);
+    let dir = tempfile::tempdir().expect("a directory");
+    let version = concat!("v", env!("CARGO_PKG_VERSION_MAJOR"), "_", env!("CARGO_PKG_VERSION_MINOR"));
+    for exceptions in ["-fexceptions", "-fno-exceptions"] {
+        let mut compiler = compiler("g++", "c++17");
+        compiler.arg(exceptions);
+        let program = "#include <gocore_etcd/duration.hpp>\ngocore::etcd::Timeout limit() { return {}; }\n";
+        assert_compiles(compiler, dir.path(), "cpp", program);
+        let mut nm = Command::new("nm");
+        nm.arg("--demangle").arg(dir.path().join("source.o"));
+        let symbols = String::from_utf8(run_successfully(nm).stdout).expect("text");
+        assert!(symbols.contains(&format!(" limit[abi:{version}]()")), "{symbols}");
     }
 }
 
@@ -377,10 +396,9 @@ fn each_throwing_function_has_a_form_with_an_error_last_which_is_noexcept() {
 /// C functions, or prefixes of their names, that have no C++ form yet.
 const CPP_FORM_PENDING: [&str; 0] = [];
 
-/// C functions that need no C++ form. In C++, the version is a macro, results are copies with the metadata in a map,
+/// C functions that need no C++ form. In C++, results are copies with the metadata in a map,
 /// and the next page is a range. To pick an instance, C++ uses the C function that reports errors.
 const WITHOUT_CPP_FORM: &[&str] = &[
-    "gocore_etcd_abi_version",
     "gocore_etcd_instance_clone",
     "gocore_etcd_instance_metadata",
     "gocore_etcd_instance_listing_clone",

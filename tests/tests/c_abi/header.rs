@@ -3,6 +3,7 @@
 use std::path::Path;
 use std::process::Command;
 
+use gocore_etcd_tests::c::soname;
 use gocore_etcd_tests::python::Python;
 use gocore_etcd_tests::skip::skips_long_test_outside_ci;
 use gocore_etcd_tests::skip_or_fail_in_ci;
@@ -170,7 +171,14 @@ fn the_library_exports_what_the_header_declares_and_needs_only_the_system() {
         let allowed = ["[libc.so", "[libm.so", "[libgcc_s.so", "[ld-linux"];
         assert!(allowed.iter().any(|name| line.contains(name)), "{line}");
     }
-    assert!(dynamic.contains("soname: [libgocore_etcd.so.0]") && dynamic.contains("NODELETE"), "{dynamic}");
+    assert!(dynamic.contains(&format!("soname: [{}]", soname())) && dynamic.contains("NODELETE"), "{dynamic}");
+}
+
+#[test]
+fn the_programs_in_other_languages_load_the_library_of_this_version() {
+    let page = std::fs::read_to_string(root().join("docs/other-languages.md")).expect("the page");
+    let names: Vec<_> = page.split('"').filter(|text| text.starts_with("libgocore_etcd.so.")).collect();
+    assert_eq!(names, [soname(), soname()], "Node.js and Java");
 }
 
 /// The simulation replaces the network. Only its own build may contain that code.
@@ -188,7 +196,7 @@ fn the_library_has_no_trace_of_the_simulation() {
 #[test]
 fn the_programs_of_the_tests_load_the_built_library_and_not_an_installed_one() {
     let installed = tempfile::tempdir().expect("a directory");
-    std::fs::write(installed.path().join("libgocore_etcd.so.0"), "not a library").expect("written");
+    std::fs::write(installed.path().join(soname()), "not a library").expect("written");
     let code = "#include <gocore_etcd.h>\nint main(void) { gocore_etcd_client_free(0); return 0; }\n";
     let mut program = Command::new(compile(&write_source("loads.c", code).to_string_lossy()));
     program.env("LD_LIBRARY_PATH", installed.path());

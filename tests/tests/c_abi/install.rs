@@ -9,10 +9,10 @@ use std::process::Command;
 
 use gocore_etcd_release::build_cache::build_if_changed;
 use gocore_etcd_release::dev_build::DevBuild;
-use gocore_etcd_release::install::{Binutils, STATIC_LIBS, install};
+use gocore_etcd_release::install::{ABI_VERSION, Binutils, STATIC_LIBS, install};
 use gocore_etcd_release::library::Library;
 use gocore_etcd_release::platform::host;
-use gocore_etcd_tests::c::compile_if_changed;
+use gocore_etcd_tests::c::{compile_if_changed, soname};
 use gocore_etcd_tests::needs::Need;
 use gocore_etcd_tests::skip::skips_long_test_outside_ci;
 use gocore_etcd_tests::{Server, needs, skip_or_fail_in_ci};
@@ -108,9 +108,9 @@ fn everything_is_installed_where_the_tools_look_for_it() {
     let lib = prefix.join("lib");
     // Install over the existing files, as an update does.
     install(&built, prefix, "lib").expect("installs");
-    assert_eq!(fs::read_link(lib.join("libgocore_etcd.so")).expect("a link"), Path::new("libgocore_etcd.so.0"));
+    assert_eq!(fs::read_link(lib.join("libgocore_etcd.so")).expect("a link"), Path::new(&soname()));
     let full = format!("libgocore_etcd.so.{version}");
-    assert_eq!(fs::read_link(lib.join("libgocore_etcd.so.0")).expect("a link"), Path::new(&full));
+    assert_eq!(fs::read_link(lib.join(soname())).expect("a link"), Path::new(&full));
     assert!(fs::symlink_metadata(lib.join(full)).expect("the library").is_file());
     let files = [
         "lib/libgocore_etcd.a",
@@ -132,21 +132,36 @@ fn everything_is_installed_where_the_tools_look_for_it() {
 }
 
 #[test]
-fn cmake_refuses_the_library_only_to_programs_that_need_a_newer_one() {
+fn cmake_finds_the_library_only_for_its_minor_version_or_a_range_with_it() {
     if skips_long_test_outside_ci(INSTALLED_TREE) {
         return;
     }
     needs!(Program("cmake"));
     let dir = tempfile::tempdir().expect("a directory");
-    let script = dir.path().join("asks.cmake");
-    let version = Installation::new().prefix.join("lib/cmake/gocore_etcd/gocore_etcd-config-version.cmake");
-    let text = format!("include(\"{}\")\nmessage(${{PACKAGE_VERSION_COMPATIBLE}})\n", version.display());
-    fs::write(&script, text).expect("written");
-    for (needed, compatible) in [("0.1", "TRUE\n"), ("99.0", "FALSE\n")] {
+    let package = Installation::new().prefix.join("lib/cmake/gocore_etcd");
+    let version = env!("CARGO_PKG_VERSION");
+    let requests = [
+        (String::new(), true),
+        (ABI_VERSION.to_owned(), true),
+        (format!("{version} EXACT"), true),
+        (format!("0.1...{version}"), true),
+        (format!("{version}...<99"), true),
+        ("0.1".to_owned(), false),
+        ("99".to_owned(), false),
+        (format!("{ABI_VERSION}.99"), false),
+        (format!("0.1...<{version}"), false),
+        ("98...99".to_owned(), false),
+    ];
+    for (n, (request, is_found)) in requests.into_iter().enumerate() {
+        let project = format!(
+            "cmake_minimum_required(VERSION 3.19)\nproject(asks NONE)\n\
+             find_package(gocore_etcd {request} REQUIRED PATHS \"{}\" NO_DEFAULT_PATH)\n",
+            package.display()
+        );
+        fs::write(dir.path().join("CMakeLists.txt"), project).expect("written");
         let mut cmake = Command::new("cmake");
-        let output =
-            cmake.arg(format!("-DPACKAGE_FIND_VERSION={needed}")).arg("-P").arg(&script).output().expect("cmake runs");
-        assert_eq!(String::from_utf8_lossy(&output.stderr), compatible, "{needed}");
+        let output = cmake.current_dir(&dir).args(["-S", ".", "-B", &n.to_string()]).output().expect("cmake runs");
+        assert_eq!(output.status.success(), is_found, "{request}: {}", String::from_utf8_lossy(&output.stderr));
     }
 }
 

@@ -163,21 +163,20 @@ impl Generator {
         let fields = self.header.fields(c_type);
         let mut cases = Vec::new();
         if fields.first().is_some_and(|field| field.name == "struct_size") {
-            for size in ["0", "sizeof(size_t)", "(size_t)-1"] {
+            for size in ["0", &format!("sizeof({c_type}) - 1"), "(size_t)-1"] {
                 cases.push(refused(name, format!("{variable}.struct_size = {size};")));
             }
-            let newer = |unknown_field_byte: &str| {
+            let longer = |unknown_field_byte: &str| {
                 format!(
-                    "union {{ {c_type} known; unsigned char bytes[sizeof({c_type}) + 16]; }} newer;\n        \
-                     memset(&newer, 0, sizeof newer);\n        newer.known = {variable};\n        \
-                     newer.known.struct_size = sizeof newer;\n        \
-                     newer.bytes[sizeof({c_type}) + 7] = {unknown_field_byte};\n        \
-                     {pointer} = &newer.known;"
+                    "union {{ {c_type} known; unsigned char bytes[sizeof({c_type}) + 16]; }} longer;\n        \
+                     memset(&longer, 0, sizeof longer);\n        longer.known = {variable};\n        \
+                     longer.known.struct_size = sizeof longer;\n        \
+                     longer.bytes[sizeof({c_type}) + 7] = {unknown_field_byte};\n        \
+                     {pointer} = &longer.known;"
                 )
             };
-            cases.push(case(Expected::Accepted, newer("0")));
-            // The option belongs to a newer library.
-            cases.push(case(Expected::Status("UNSUPPORTED"), newer("1")));
+            cases.push(case(Expected::Accepted, longer("0")));
+            cases.push(case(Expected::Status("UNSUPPORTED"), longer("1")));
         }
         for field in fields.iter().filter(|field| field.name != "struct_size") {
             let member = format!("{variable}.{}", field.name);
@@ -345,7 +344,7 @@ fn string_array_cases(name: &str, variable: &str) -> Vec<Case> {
 const PARSE_ARGS_PARAMETERS: [(&str, &str); 4] = [
     ("argc", "int a_argc = 2, *p_argc = &a_argc;"),
     ("argv", "char a_arg[] = \"--other\", *a_argv[] = {a_arg, a_arg, NULL}, **p_argv = a_argv;"),
-    ("flags", "const gocore_etcd_config_flag a_flag = {\"misuse\", NULL, 0, 0}, *p_flags = &a_flag;"),
+    ("flags", "const gocore_etcd_config_flag a_flag = {\"misuse\", NULL, 0}, *p_flags = &a_flag;"),
     ("flags_len", "size_t p_flags_len = 1;"),
 ];
 

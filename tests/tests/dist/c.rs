@@ -4,6 +4,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use gocore_etcd_release::dist;
+use gocore_etcd_release::install::ABI_VERSION;
 use gocore_etcd_release::platform::Platform;
 use gocore_etcd_tests::skip::skips_long_test_outside_ci;
 use gocore_etcd_tests::{documents, needs};
@@ -102,7 +103,8 @@ async fn the_packages_of_debian_work_in_a_root_of_their_own() {
     let mut packages = release_files_ending_in(&format!("_{}.deb", Platform::of_machine().debian_architecture()));
     packages.retain(|package| package.to_string_lossy().contains("/lib"));
     let names: Vec<_> = packages.iter().map(|package| package.file_name().expect("a name").to_string_lossy()).collect();
-    assert!(names[0].starts_with("libgocore-etcd-dev_") && names[1].starts_with("libgocore-etcd0_"), "{names:?}");
+    let runtime = format!("libgocore-etcd{ABI_VERSION}");
+    assert!(names[0].starts_with("libgocore-etcd-dev_") && names[1].starts_with(&format!("{runtime}_")), "{names:?}");
     for package in &packages {
         run_checked(user.command("dpkg").arg("-x").arg(package).arg(&root));
     }
@@ -110,10 +112,13 @@ async fn the_packages_of_debian_work_in_a_root_of_their_own() {
         let output = run_checked(user.command("dpkg-deb").arg("--field").arg(package).arg(name));
         String::from_utf8(output.stdout).expect("text").trim().to_owned()
     };
-    assert_eq!(field(&packages[0], "Depends"), format!("libgocore-etcd0 (= {})", dist::VERSION));
+    assert_eq!(field(&packages[0], "Depends"), format!("{runtime} (= {})", dist::VERSION));
     assert_eq!(field(&packages[1], "Depends"), "libc6 (>= 2.28)");
     let shlibs = run_checked(user.command("dpkg-deb").arg("--info").arg(&packages[1]).arg("shlibs")).stdout;
-    assert_eq!(String::from_utf8_lossy(&shlibs), format!("libgocore_etcd 0 libgocore-etcd0 (>= {})\n", dist::VERSION));
+    assert_eq!(
+        String::from_utf8_lossy(&shlibs),
+        format!("libgocore_etcd {ABI_VERSION} {runtime} (>= {})\n", dist::VERSION)
+    );
 
     let libraries = format!("lib/{}-linux-gnu", Platform::of_machine().architecture());
     let shared = root.join("usr").join(&libraries).join("libgocore_etcd.so");

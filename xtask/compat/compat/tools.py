@@ -10,7 +10,7 @@ WORKSPACE = Path(__file__).resolve().parents[3]
 TARGET = WORKSPACE / os.environ.get("CARGO_TARGET_DIR", "target")
 CACHE = TARGET / "compat"
 
-_DEBIAN_PACKAGES = {"abidiff": "abigail-tools", "cc": "gcc", "c++": "g++"}
+_DEBIAN_PACKAGES = {"cc": "gcc", "c++": "g++"}
 
 
 class NotCheckedError(Exception):

@@ -162,10 +162,6 @@ static void test_lead_and_lose(gocore_etcd_client *client)
     EXPECT(LOST, gocore_etcd_leadership_put(leadership, "/e/led", 6, "1", 1, NULL, 0, NULL, &err));
     EXPECT(LOST, gocore_etcd_leadership_resign(leadership, 0, &err));
     EXPECT(LOST, gocore_etcd_kv_txn(client, &txn, 0, &result, &err));
-    /* A program that was compiled without the field `leadership` passes a shorter struct. */
-    txn.struct_size = offsetof(gocore_etcd_txn, leadership);
-    EXPECT(OK, gocore_etcd_kv_txn(client, &txn, 0, &result, &err));
-    gocore_etcd_txn_result_free(result);
     gocore_etcd_leadership_free(leadership);
 }
 

@@ -194,7 +194,7 @@ static void test_versions_and_key_building(gocore_etcd_client *client)
 {
     const char *parts[] = {"/a/", "", "b"};
     char *key;
-    CHECK(gocore_etcd_abi_version() == GOCORE_ETCD_ABI_VERSION && strchr(gocore_etcd_version(), '.') != NULL);
+    CHECK(strchr(gocore_etcd_version(), '.') != NULL);
     CHECK(strcmp(gocore_etcd_client_prefix(client), "/go-core") == 0);
     EXPECT(OK, gocore_etcd_client_key(client, parts, 3, &key, &err));
     CHECK(strcmp(key, "/go-core/a/b") == 0);
