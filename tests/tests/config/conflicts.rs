@@ -1,5 +1,6 @@
 //! Saving only if nobody else has written.
 
+use gocore_etcd_core::config::HistoryOptions;
 use gocore_etcd_core::{Client, ErrorKind, EtcdSource};
 
 use crate::fixtures::{PREFIX, document_with_leaves, expect_error, server_with_source, stored};
@@ -52,6 +53,24 @@ async fn a_deletion_before_the_last_load_is_a_conflict_for_an_earlier_revision()
     let newer = source.load().await.expect("load").revision();
     expect_error(ErrorKind::Conflict, source.save_if(&document_with_leaves(3, 2), revision).await);
     source.save_if(&document_with_leaves(3, 2), newer).await.expect("save");
+}
+
+#[tokio::test]
+async fn of_a_large_document_only_an_unconditional_save_stores_a_deleted_value_again() {
+    let (_server, client, plain) = server_with_source().await;
+    let document = document_with_leaves(300, 1);
+    let last = format!("{PREFIX}leaf00299");
+    for source in [plain, new_source(&client).with_history(HistoryOptions::default()).expect("valid limits")] {
+        for is_conditional in [true, false] {
+            new_source(&client).save(&document).await.expect("save");
+            let revision = source.load().await.expect("load").revision();
+            client.kv().delete(last.as_str()).await.expect("delete");
+            let saved =
+                if is_conditional { source.save_if(&document, revision).await } else { source.save(&document).await };
+            saved.expect("save");
+            assert_eq!(client.kv().get(last.as_str()).await.expect("get").is_none(), is_conditional);
+        }
+    }
 }
 
 #[tokio::test]

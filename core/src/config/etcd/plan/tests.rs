@@ -192,28 +192,28 @@ proptest! {
     ) {
         let mut store = store(&old);
         let known = store.stored();
-        let changed_position = match meanwhile {
-            ConcurrentChange::Nothing => None,
+        let is_small = known.leaves.len() <= MAX_COMPARED_VALUES;
+        let must_be_noticed = match &meanwhile {
+            ConcurrentChange::Nothing => false,
             ConcurrentChange::Put(path) => {
                 store.put(format!("{PREFIX}{path}").as_bytes(), "2");
-                Some(0)
+                true
             }
             ConcurrentChange::Delete(index) => {
-                let position = index % known.leaves.len();
-                let name = known.leaves.keys().nth(position).unwrap();
+                let name = known.leaves.keys().nth(index % known.leaves.len()).unwrap();
                 store.delete(&[PREFIX.as_bytes(), name].concat());
-                Some(position)
+                is_small
             }
         };
         let before = store.clone();
         let plan = SavePlan::replacing(PREFIX, &known, &to_leaves(&new));
         if store.commit(plan.txn) {
-            prop_assert!(changed_position.is_none_or(|index| index >= MAX_COMPARED_VALUES), "a change was overlooked");
+            prop_assert!(!must_be_noticed, "a change was overlooked");
             store.assert_has_document(&new);
             prop_assert_eq!(plan.saved.committed_at(store.revision), store.stored());
             prop_assert!(store.revision > before.revision, "other clients would not notice it");
         } else {
-            prop_assert!(changed_position.is_some(), "refused without a reason");
+            prop_assert!(!matches!(meanwhile, ConcurrentChange::Nothing), "refused without a reason");
             prop_assert_eq!(store, before);
         }
     }
@@ -280,6 +280,42 @@ fn a_small_change_writes_the_change_alone() {
     new.remove("k8");
     let plan = SavePlan::replacing(PREFIX, &known, &to_leaves(&new));
     assert_eq!(writes(plan.txn), BTreeSet::from(["put k7", "put more", "delete k8"].map(str::to_owned)));
+}
+
+/// The plan of a conditional save.
+fn storing(known: &StoredState, document: &Map) -> Txn {
+    SavePlan::storing(PREFIX, known, leaves(&to_leaves(document), &known.leaves), Vec::new(), Vec::new()).txn
+}
+
+#[test]
+fn a_conditional_save_of_any_size_writes_its_differences_and_revives_no_key() {
+    let old = numbered_leaves(300, 0);
+    let mut changed = old.clone();
+    changed.insert("k7".to_owned(), "new".into());
+    let mut many = old.clone();
+    many.extend(numbered_leaves(200, 1));
+    let stored = store(&old);
+    let known = stored.stored();
+    assert_eq!(writes(storing(&known, &changed)), BTreeSet::from(["put k7".to_owned()]));
+    assert_eq!(count_operations(&storing(&known, &many).into_request()), 200);
+    for new in [&old, &changed] {
+        for deleted in old.keys().map(|name| format!("{PREFIX}{name}").into_bytes()) {
+            let mut store = stored.clone();
+            store.delete(&deleted);
+            store.commit(storing(&known, new));
+            assert!(!store.keys.contains_key(&deleted));
+        }
+    }
+}
+
+#[test]
+fn a_conditional_save_of_a_large_document_notices_a_restore_from_a_backup() {
+    let mut document = numbered_leaves(300, 0);
+    let mut backup = store(&document);
+    let mut newer = backup.clone();
+    newer.put(format!("{PREFIX}k5").as_bytes(), "9");
+    document.extend([("k5".to_owned(), 9.into()), ("added".to_owned(), 1.into())]);
+    assert!(!backup.commit(storing(&newer.stored(), &document)));
 }
 
 #[test]
