@@ -46,7 +46,7 @@ impl Document {
         self.0.revision()
     }
 
-    /// What was ignored when the document was read, each with its position, such as the tag in ``!tuple [1, 2]``.
+    /// What may have been misread, each with its position, such as a no-break space.
     #[getter]
     fn warnings<'py>(&self, py: Python<'py>) -> PyResult<Bound<'py, PyTuple>> {
         PyTuple::new(py, self.0.warnings())

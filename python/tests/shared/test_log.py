@@ -117,8 +117,8 @@ def read_with_warning(folder, emit):
     handler = logging.Handler()
     handler.emit = emit
     logging.getLogger().addHandler(handler)
-    pathlib.Path(folder, "shop.yaml").write_text("ports: !!python/tuple [2]\\n")
-    config.Manager("shop", {"ports": [1]}, path=folder).read()
+    pathlib.Path(folder, "shop.yaml").write_text("hosts: [a // b]\\n")
+    config.Manager("shop", {"hosts": []}, path=folder).read()
 """
 
 

@@ -124,8 +124,8 @@ async fn a_change_of_the_spelling_alone_is_saved_and_values_without_yaml_text_ke
 #[tokio::test]
 async fn a_document_has_the_warnings_of_its_text_or_keys() {
     let (_server, client, etcd) = server_with_source().await;
-    let document = Document::from_yaml("a: 1\nb: !tuple [1]\n").unwrap();
-    assert!(matches!(document.warnings(), [tag] if tag.contains("line 2")));
+    let document = Document::from_yaml("a: 1\nb: [c // d]\n").unwrap();
+    assert!(matches!(document.warnings(), [comment] if comment.contains("line 2")));
     client.kv().put("/go-core/config/app/a", "!secret db").await.unwrap();
     let loaded = etcd.load().await.unwrap();
     assert!(

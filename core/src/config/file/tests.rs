@@ -138,9 +138,9 @@ fn what_somebody_else_saves_during_a_save_stays() {
 }
 
 #[tokio::test]
-async fn ignored_parts_of_a_file_cause_warnings_with_their_lines() {
-    let fixture = with_file("port: 1\nsize: !tuple [1]\nkey: !vault 'a'\n");
-    assert_eq!(fixture.source.load().await.unwrap(), document("port: 1\nsize: [1]\nkey: a"));
+async fn doubtful_parts_of_a_file_cause_warnings_with_their_lines() {
+    let fixture = with_file("port: 1\nsize: [a // b]\nkey: [c // d]\n");
+    assert_eq!(fixture.source.load().await.unwrap(), document("port: 1\nsize: ['a // b']\nkey: ['c // d']"));
     let line = |warning: &String| warning.split([' ', ',']).nth(1).unwrap().parse::<usize>().unwrap();
     let lines = || fixture.source.state.warnings.lock().unwrap().iter().map(line).collect::<Vec<_>>();
     assert_eq!(lines(), [2, 3]);

@@ -132,7 +132,7 @@ fn ignored_tags_and_documents_cause_a_warning_with_the_position_and_no_value() {
     assert_eq!(warnings("a: 1\n...\n# next\n--- # hush\n- [\n"), [(4, 1)]);
     assert!(warnings("a: |\n  ---\n  x\n...\n").is_empty());
     assert!(warnings("---\na: 1\n---\n").is_empty());
-    assert_eq!(warnings(&"- !hush x\n".repeat(900)).len(), 20);
+    assert_eq!(warnings(&"- !hush x\n".repeat(900)).len(), 10);
 }
 
 #[test]
@@ -234,7 +234,13 @@ fn text_after_the_document_is_refused_in_a_file_and_ignored_in_etcd() {
 #[test]
 fn text_that_is_not_read_is_refused_in_a_file_and_a_warning_in_etcd() {
     for (text, line, words) in [
-        ("a: hush\nb: 1\na: hush\n", 3, "value in line 1"),
+        ("a: hush\nb: 1\na: hush2\n", 3, "value in line 1"),
+        ("a: 1.1\na: 1.10\n", 2, "value in line 1"),
+        ("a: {x: 1}\na: {z: 1}\n", 2, "value in line 1"),
+        ("a: !hush 'hush'", 1, "tag"),
+        ("a: !hush |\n  x\n", 1, "tag"),
+        ("a: !hush [1]", 1, "tag"),
+        ("a: !!python/object:hush {b: 1}", 1, "tag"),
         ("a: &a {x: 1}\nd:\n  x: hush\n  <<: *a\n", 4, "value in line 3"),
         ("a: 1\n---\n--- {b: hush}", 3, "second document"),
         ("a: 1\n---\nb: [", 2, "second document"),
@@ -245,8 +251,13 @@ fn text_that_is_not_read_is_refused_in_a_file_and_a_warning_in_etcd() {
         assert!(error.line == line && error.what.contains(words) && !error.what.contains("hush"), "{text:?}: {error}");
         assert_eq!(decode::read(text).unwrap().warnings[0], error);
     }
-    for text in ["a: !tuple [1]", "a: !vault |\n  x\n", "a: !env 'x'"] {
-        assert_eq!(read_whole(text).unwrap().warnings.len(), 1, "{text:?}");
+}
+
+#[test]
+fn a_key_that_is_repeated_with_its_value_and_a_tuple_of_pyyaml_lose_nothing() {
+    for text in ["a: [1]\nb: 2\na: [1]", "a:\n- 1\nb: 2\nb: 2\na: [1]", "a: !!python/tuple [1]\nb: 2"] {
+        let parsed = read_whole(text).expect(text);
+        assert_eq!((parsed.value.value(), parsed.warnings.len()), (parse("{a: [1], b: 2}").unwrap(), 0));
     }
 }
 

@@ -27,10 +27,10 @@ int main(int argc, char **argv)
     std::filesystem::create_directory(folder);
     std::ofstream(folder / "app.yaml") << "zip: 01234\n";
     const auto file = etcd::ConfigSource::file(folder.string(), "app");
-    std::ofstream(folder / "odd.yaml") << "a: !secret 'b'\nc: !tuple [1]\n";
+    std::ofstream(folder / "odd.yaml") << "a: [b // c]\nc: [d // e]\n";
     const auto warnings = etcd::ConfigSource::file(folder.string(), "odd").warnings();
     CHECK(file.warnings().empty() && warnings.size() == 2);
-    CHECK(warnings[0].find("tag") != std::string::npos && warnings[1].find("line 2") != std::string::npos);
+    CHECK(warnings[0].find("comment") != std::string::npos && warnings[1].find("line 2") != std::string::npos);
     CHECK(thrown_by([&] { etcd::ConfigSource::file(folder.string(), "none").warnings(); }) == GOCORE_ETCD_STATUS_NOT_FOUND);
     CHECK(thrown_by([&] { file.history(); }) == GOCORE_ETCD_STATUS_UNSUPPORTED);
 
