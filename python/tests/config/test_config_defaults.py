@@ -27,13 +27,13 @@ def make_manager(make_manager):
 
 
 def test_a_loaded_document_is_saved_as_it_was_written_also_after_a_copy(client, config_dir):
-    config_dir.write("{version: 1.10, zip: 01234, country: NO, key: !secret [a]}")
+    config_dir.write("{version: 1.10, zip: 01234, country: NO, key: [a // b]}")
     document = pickle.loads(pickle.dumps(copy.deepcopy(FileSource(config_dir.path, "app").load())))
-    assert ["tag" in warning for warning in document.warnings] == [True]
+    assert ["comment" in warning for warning in document.warnings] == [True]
     source = client.config_source("app")
     source.save(document)
     expected = {"version": "1.10", "zip": "01234", "country": "NO"}
-    assert config.Manager("app", dict.fromkeys(expected, ""), source=source).read() == {**expected, "key": ["a"]}
+    assert config.Manager("app", dict.fromkeys(expected, ""), source=source).read() == {**expected, "key": ["a // b"]}
 
 
 def test_a_value_of_another_kind_than_its_default_is_converted_or_refused(make_manager, config_dir):
@@ -82,7 +82,7 @@ class OuterModel(pydantic.BaseModel):
     shop: Shop
 
 
-@pytest.mark.parametrize("first", ["read", "write"])
+@pytest.mark.parametrize("first", ["read", "update"])
 @pytest.mark.parametrize("outer", [None, OuterModel, OuterDataclass, dict])
 def test_what_pydantic_settings_has_read_is_not_saved(make_manager, config_dir, monkeypatch, first, outer):
     tmp_path = config_dir.path
@@ -93,7 +93,7 @@ def test_what_pydantic_settings_has_read_is_not_saved(make_manager, config_dir, 
     shop = Shop(_env_file=tmp_path / "env", _secrets_dir=tmp_path)
     assert repr(shop).count("hush") == 5
     settings = make_manager(shop if outer is None else outer(shop=shop))
-    settings.read() if first == "read" else settings.write(settings.get())
+    settings.read() if first == "read" else settings.update(lambda newest: newest)
     assert FileSource(config_dir.path, "app").load().flat() == {"port" if outer is None else "shop.port": 80}
     assert repr(settings.read()).count("hush") == 5
 
@@ -289,7 +289,7 @@ def test_items_that_pydantic_settings_has_read_are_not_stored_without_save_defau
         HostSettings(_env_file=config_dir.path / "env", _secrets_dir=config_dir.path), save_defaults=False
     )
     with pytest.raises(InvalidArgumentError, match='the list "hosts"'):
-        settings.write(HostSettings(hosts=["hush", "x"]))
+        settings.update(lambda _: HostSettings(hosts=["hush", "x"]))
     with pytest.raises(InvalidArgumentError, match='the list "hosts"'):
         settings.update(lambda newest: newest.hosts.append("x"))
     assert not (config_dir.path / "app.yaml").exists()
@@ -382,11 +382,11 @@ def test_a_new_or_copied_settings_object_does_not_store_the_environment(make_man
     settings = make_manager(Service(_env_file=file))
     settings.read()
     with pytest.raises(InvalidArgumentError, match=r"Service\.db\.host has its value from the environment"):
-        settings.write(Service(_env_file=file, port=4))
+        settings.update(lambda _: Service(_env_file=file, port=4))
     with pytest.raises(InvalidArgumentError, match=r"would store a secret \(key password"):
         settings.update(lambda newest: newest.replicas.append(newest.db.model_copy(update={"host": "b"})))
     settings.update(lambda newest: setattr(newest.db, "host", "here"))
-    settings.write(Service(_env_file=file))
+    settings.update(lambda _: Service(_env_file=file))
     assert FileSource(config_dir.path, "app").load().flat() == {"port": 82, "db.host": "here"}
 
 
@@ -400,7 +400,7 @@ def test_a_new_settings_object_does_not_store_a_rotated_password(make_manager, c
     settings.read()
     monkeypatch.setenv("LOGIN_PASSWORD", "second")
     with pytest.raises(InvalidArgumentError, match="password has its value from the environment"):
-        settings.write(Login(port=2))
+        settings.update(lambda _: Login(port=2))
     assert "second" not in config_dir.file.read_text()
 
 
@@ -452,7 +452,7 @@ def test_none_for_an_overridden_map_is_logged(make_manager, config_dir, caplog, 
     config_dir.write("labels: {b: x}")
     settings = make_manager(OptionalLabels, overrides={"labels": {"a": "x"}})
     settings.read()
-    settings.write(OptionalLabels())
+    settings.update(lambda _: OptionalLabels())
     until(lambda: "a removed value stays" in caplog.text)
 
 
@@ -481,11 +481,12 @@ def test_names_in_list_items_match_in_any_spelling(make_manager, config_dir):
     assert settings.read() == {"servers": [{"max_conns": 6, "version": "1.10", "other": "x"}]}
 
 
-@pytest.mark.parametrize(("item", "strict"), [("{max-conns: 80a}", True), ("{Version: {a: 1}}", False)])
-def test_a_wrong_value_in_a_list_item_is_refused_in_any_spelling(make_manager, config_dir, item, strict):
+@pytest.mark.parametrize("item", ["{max-conns: 80a}", "{Version: {a: 1}}"])
+def test_strict_refuses_a_wrong_value_in_a_list_item_in_any_spelling(make_manager, config_dir, item):
     config_dir.write(f"servers: [{item}]")
     with pytest.raises(MalformedError, match=r"servers\[0\]"):
-        make_manager(SERVERS, strict=strict).read()
+        make_manager(SERVERS, strict=True).read()
+    make_manager(SERVERS).read()
 
 
 @pytest.mark.parametrize("in_list", [False, True])
@@ -497,7 +498,7 @@ def test_the_stored_spelling_cannot_be_added_beside_the_one_that_was_read(make_m
     settings = make_manager(document({"http_proxy": ""}), strict=True)
     assert settings.read() == document({"http_proxy": "stored"})
     with pytest.raises(InvalidArgumentError, match="spelling"):
-        settings.write(document({"HTTP_PROXY": "upper", "http_proxy": "stored"}))
+        settings.update(lambda _: document({"HTTP_PROXY": "upper", "http_proxy": "stored"}))
     assert settings.read() == document({"http_proxy": "stored"})
 
 

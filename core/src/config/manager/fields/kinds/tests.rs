@@ -1,7 +1,8 @@
 use super::*;
 use crate::config::Document;
 
-const DEFAULTS: &str = "{port: 80, ratio: 0.5, name: a, debug: false, any: null, tls: {cert: a}, hosts: [{zip: a}]}";
+const DEFAULTS: &str = "{port: 80, ratio: 0.5, name: a, debug: false, any: null, tls: {cert: a}, hosts: [{zip: a}], \
+                        ports: [80], rules: [{equals: 404}]}";
 
 /// The values of `yaml` after their conversion to the kinds (types) of `DEFAULTS`, and their mismatches.
 fn converted(yaml: &str, strict: bool) -> (Map, Mismatches) {
@@ -53,7 +54,7 @@ fn a_value_that_cannot_be_converted_is_refused() {
     for (yaml, why) in [
         ("port: {a: 1}", "port: expected a number, found a map"),
         ("tls: {cert: {a: 1}}", "tls.cert: expected a string, found a map"),
-        ("hosts: [{zip: a}, {zip: {a: 1}}]", "hosts[1].zip: expected a string, found a map"),
+        ("ports: [1, 80a]", "ports[1]: expected a number, found a string"),
         ("port: 80a", "port: expected a number, found a string"),
         ("port: infinity", "port: expected a number, found a string"),
         ("port: '25000000000000000000001'", "port: expected a number, found a string"),
@@ -71,6 +72,17 @@ fn a_value_that_cannot_be_converted_is_refused() {
     let refusal = |yaml| converted(yaml, false).1.refusal().unwrap();
     assert!(refusal("port: auto").contains("a default of null"));
     assert!(refusal("tls: false").contains("null switches a section off"));
+}
+
+#[test]
+fn only_strict_gives_the_maps_in_a_list_the_kinds_of_other_items() {
+    for yaml in ["rules: [{equals: '01234'}, {equals: [640, 480]}, plain]", "hosts: [{zip: {a: 1}}]"] {
+        assert_accepted(yaml, false, yaml);
+    }
+    assert_accepted("ports: ['81']", false, "ports: [81]");
+    assert_accepted("rules: [{equals: '81'}]", true, "rules: [{equals: 81}]");
+    let refused = converted("hosts: [{zip: a}, {zip: {a: 1}}]", true).1.refused;
+    assert_eq!(refused, ["hosts[1].zip: expected a string, found a map"]);
 }
 
 #[test]
