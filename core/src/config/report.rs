@@ -56,7 +56,8 @@ pub struct Report {
     pub hidden_by: Vec<String>,
     /// The sources of the manager that cannot be read. They do not change `state`.
     pub problems: Vec<SourceProblem>,
-    /// The paths of the document for which the program has no field. Empty if the document was refused.
+    /// The paths of the document for which the program has no field, and entries that differ from one of a lower
+    /// layer only in `_` and `-`. Empty if the document was refused.
     pub unknown: Vec<String>,
     /// The text of the validator or the handler, if the program sends it.
     pub reason: String,

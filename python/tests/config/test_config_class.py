@@ -57,11 +57,10 @@ def test_an_instance_keeps_its_arguments_and_derives_the_rest(make_manager, conf
 
 
 @pytest.mark.parametrize("save_defaults", [False, True])
-@pytest.mark.parametrize("reads", [False, True])
-def test_a_write_stores_a_derived_field_only_if_it_has_another_value(make_manager, stored, save_defaults, reads):
-    settings = make_manager(Shop, save_defaults=save_defaults, overrides={"shards.a.port": 1} if reads else None)
-    shop = settings.read() if reads else settings.get()
-    settings.write(replace(shop, main=Database("new"), shards=shop.shards | {"b": Database("b")}))
+@pytest.mark.parametrize("overrides", [None, {"shards.a.port": 1}])
+def test_a_write_stores_a_derived_field_only_if_it_has_another_value(make_manager, stored, save_defaults, overrides):
+    settings = make_manager(Shop, save_defaults=save_defaults, overrides=overrides)
+    settings.update(lambda shop: replace(shop, main=Database("new"), shards=shop.shards | {"b": Database("b")}))
     assert not [path for path in stored() if "url" in path or "spares" in path]
     assert settings.update(lambda shop: setattr(shop.main, "port", 2)).main == Database("new", 2)
     settings.update(lambda shop: setattr(shop.main, "url", "given"))
@@ -205,7 +204,7 @@ def test_what_pydantic_reads_and_writes_is_stored(make_manager, stored):
         pair: tuple[int, int] = (1, 2)
 
     wanted = Model(zones={1: [ZoneInfo("Europe/Berlin")]}, path=Path("/etc"))
-    make_manager(Model).write(wanted)
+    make_manager(Model).update(lambda _: wanted)
     assert stored()["zones.1"] == ["Europe/Berlin"]
     assert make_manager(Model).read() == wanted
 

@@ -134,8 +134,8 @@ def put(values, path, value):
     values[path[-1]] = value
 
 
-def start(rng, generated, declared, directory, stored):
-    """Start a program with random variables and flags. Return its manager, and all values that are set."""
+def start(rng, generated, declared, directory, stored, *, change=None):
+    """Start a program with random variables and flags, check its settings, and let it store a change."""
     values, arguments = copy.deepcopy(stored), []
     with pytest.MonkeyPatch.context() as patch:
         for path, kind, is_required in generated.leaves():
@@ -155,7 +155,9 @@ def start(rng, generated, declared, directory, stored):
         manager.add_arguments(parser)
         parser.parse_args(arguments)
         manager.read()
-    return manager, values
+        assert manager.get() == generated.make(values), f"seed {directory.name}"
+        if change:
+            manager.update(lambda _: generated.make(values | change))
 
 
 @pytest.mark.parametrize("first_seed", range(FIRST_SEED, FIRST_SEED + ROUNDS * CLASSES, CLASSES))
@@ -173,10 +175,7 @@ def test_a_manager_agrees_with_the_class_at_each_start_and_after_a_write(base, f
                 if rng.random() < 0.3:
                     put(stored, path, rng.choice(kind.values))
             FileSource(directory, "app").save(stored)
-        for _ in range(2):
-            manager, values = start(rng, generated, declared, directory, stored)
-            assert manager.get() == generated.make(values), f"seed {seed}"
+        start(rng, generated, declared, directory, stored)
         # The program changes the host, and the class makes the rest.
-        manager.write(generated.make(values | {"host": "written"}))
-        manager, values = start(rng, generated, declared, directory, stored | {"host": "written"})
-        assert manager.get() == generated.make(values), f"seed {seed}"
+        start(rng, generated, declared, directory, stored, change={"host": "written"})
+        start(rng, generated, declared, directory, stored | {"host": "written"})

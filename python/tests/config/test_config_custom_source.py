@@ -36,7 +36,7 @@ def test_a_source_with_only_load_is_a_read_only_base_or_an_overlay(config_dir):
     settings = config.Manager("app", {"a": 0}, source=Store({"a": 2}))
     assert settings.read() == {"a": 2}
     with pytest.raises(ReadOnlyError, match="Store"):
-        settings.write({"a": 3})
+        settings.set("a", 3)
 
 
 def test_a_source_with_save_gets_the_defaults_and_the_changes():
@@ -130,11 +130,11 @@ def test_an_exception_in_a_change_handler_is_an_error_until_the_next_change(conf
     settings, errors = config.Manager("app", {"a": 0}, path=config_dir.path), queue.SimpleQueue()
     settings.on_change(handler)
     settings.on_error(errors.put)
-    settings.write({"a": 1})
+    settings.set("a", 1)
     assert "RuntimeError: cannot bind" in str(errors.get(timeout=30))
     assert settings.read() == {"a": 1}
     assert "cannot bind" in str(settings.last_error)
-    settings.write({"a": 2})
+    settings.set("a", 2)
     assert settings.last_error is None
 
 
@@ -147,7 +147,7 @@ def test_an_exception_in_an_async_change_handler_reaches_on_error(config_dir):
         settings, errors = aio_config.Manager("app", {"a": 0}, path=config_dir.path), asyncio.Queue()
         settings.on_change(handler)
         settings.on_error(errors.put_nowait)
-        await settings.write({"a": 1})
+        await settings.set("a", 1)
         assert "cannot bind" in str(await asyncio.wait_for(errors.get(), 30))
 
     asyncio.run(scenario())
@@ -157,7 +157,7 @@ def test_system_exit_in_a_change_handler_is_reported(config_dir):
     settings, errors = config.Manager("app", {"a": 0}, path=config_dir.path), queue.SimpleQueue()
     settings.on_change(lambda *_: sys.exit("cannot bind"))
     settings.on_error(errors.put)
-    settings.write({"a": 1})
+    settings.set("a", 1)
     assert "SystemExit: cannot bind" in str(errors.get(timeout=30))
     assert "SystemExit" in str(settings.last_error)
 

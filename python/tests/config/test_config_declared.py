@@ -90,7 +90,7 @@ def test_durations_times_and_decimals_are_read_as_people_and_go_write_them(confi
     )
     assert str(read.fee) == "1.10"
     wanted = TimeSettings(timedelta(seconds=90.5), fee=Decimal("0.123456789012345678901"))
-    settings.write(wanted)
+    settings.update(lambda _: wanted)
     assert "timeout: 1m30.5s\n" in config_dir.file.read_text()
     assert config.Manager("app", TimeSettings(), path=config_dir.path).read() == wanted
 

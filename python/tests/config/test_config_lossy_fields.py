@@ -6,6 +6,7 @@ import pytest
 from typing_extensions import TypedDict
 
 from gocore_etcd import EtcdError
+from support.app_settings import record_calls
 
 pytest.importorskip("pydantic")
 import pydantic
@@ -154,7 +155,7 @@ class Storage(pydantic.BaseModel):
 
 
 def test_the_fields_of_a_subclass_in_place_of_a_section_are_logged_as_lost(make_manager, caplog):
-    make_manager(Storage(store=Bucket())).write(Storage(store=Bucket(region="eu")))
+    make_manager(Storage(store=Bucket())).update(lambda _: Storage(store=Bucket(region="eu")))
     assert caplog.text.count("store.region: is lost, because its section is read as Store") == 2
 
 
@@ -165,3 +166,30 @@ def test_a_written_excluded_field_that_a_source_sets_is_logged(make_manager, con
     assert "no effect" not in caplog.text
     settings.update(lambda _: Storage(store=Store(token=settings.get().store.name)))
     assert "store.token: the written value has no effect" in caplog.text
+
+
+class Login(pydantic.BaseModel):
+    token: str = pydantic.Field("", exclude=True, validation_alias=pydantic.AliasChoices("token", "key"))
+    nonce: object = pydantic.Field(default_factory=object, exclude=True)
+
+
+class Gateway(pydantic.BaseModel):
+    port: int = 0
+    login: Login = pydantic.Field(Login(), validation_alias=pydantic.AliasChoices("login", "auth"))
+    peers: list[Login] = []
+
+
+@pytest.mark.parametrize(
+    "text", ["login: {token: %s}", "login: {KEY: %s}", "auth: {token: %s}", "peers: [{token: %s}]"]
+)
+def test_a_change_of_an_excluded_field_calls_the_handlers(make_manager, config_dir, text):
+    config_dir.write(text % "first")
+    settings = make_manager(Gateway)
+    settings.read()
+    next_change = record_calls(settings.on_change)
+    for content in text % "first" + "\nforeign: 1", text % "second":
+        config_dir.write(content)
+        settings.read()
+    settings.set("port", 1)
+    tokens = [(each.peers or [each.login])[0].token for each in next_change()]
+    assert tokens == ["first", "second"]

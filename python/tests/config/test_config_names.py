@@ -82,7 +82,22 @@ def test_a_longer_name_in_etcd_does_not_replace_an_entry_of_the_default(client):
 
 def test_a_name_with_a_dot_is_not_moved_into_an_entry_of_any_type(source):
     source.save({"weights": {"django.request": {"level": 2}}})
-    with pytest.raises(MalformedError, match="would become a section"):
-        config.Manager("app", Model(weights={"django": {"level": 1}}), source=source).read()
-    both = Model(weights={"django": {"level": 1}, "django.request": {}})
-    assert config.Manager("app", both, source=source).read().weights["django.request"] == {"level": 2}
+    read = config.Manager("app", Model(weights={"django": {"level": 1}}), source=source).read()
+    assert read.weights == {"django": {"level": 1}, "django.request": {"level": 2}}
+
+
+@pytest.mark.parametrize("cls", [Balancer, Model])
+def test_a_key_with_dots_sets_a_field_of_an_optional_section(source, cls):
+    source.save({"main_host.tls_1_3": 1})
+    assert config.Manager("app", cls, source=source).read().main_host == Host(1)
+
+
+def test_two_fields_with_similar_names_stay_two_sections(client):
+    @dataclass
+    class Hosts:
+        time_out: Host | None = None
+        timeout: Host | None = None
+
+    source = client.config_source("app")
+    source.save({"time_out": {"tls_1_3": 1}, "timeout": {"spare_hosts": [{}]}})
+    assert config.Manager("app", Hosts, source=source).read() == Hosts(Host(1), Host(0, [Host()]))

@@ -102,7 +102,7 @@ def test_an_object_cannot_replace_a_stored_value(make_manager):
         anything: Any = "text"
 
     with pytest.raises(TypeError, match="anything: a configuration cannot hold object"):
-        make_manager(Settings).write(Settings(object()))
+        make_manager(Settings).update(lambda _: Settings(object()))
 
 
 @pytest.mark.parametrize("defaults", [Plain, Model])

@@ -39,12 +39,12 @@ def test_a_refused_write_restores_settings_that_were_changed_in_place(make_manag
     changed = settings.get()
     changed.server.port = 0
     with pytest.raises(InvalidArgumentError, match=r"config\.write.*must not be 0"):
-        settings.write(changed)
+        settings.update(change=lambda _: changed)
     assert settings.get().server.port == 8080
     assert config_dir.file.read_text() == before
     next_change = record_calls(settings.on_change)
     changed.server.port = 1
-    settings.write(changed)
+    settings.update(change=lambda _: changed)
     old, new = next_change()
     assert (old.server.port, new.server.port) == (8080, 1)
 
@@ -54,19 +54,44 @@ def test_written_settings_are_validated_even_if_another_layer_overrides_them(mak
     settings.read()
     before = config_dir.file.read_text()
     with pytest.raises(InvalidArgumentError, match="must not be 0"):
-        settings.write(Settings(Server(0)))
+        settings.update(lambda _: Settings(Server(0)))
     with pytest.raises(InvalidArgumentError, match=r"server\.port: expected int, found str"):
-        settings.write(Settings(Server("many")))
+        settings.update(lambda _: Settings(Server("many")))
     assert config_dir.file.read_text() == before
+
+
+@each_api
+@pytest.mark.parametrize(
+    ("problems", "reason"),
+    [
+        (["a: wrong", "b: wrong"], "a: wrong; b: wrong"),
+        ([None, ValueError("wrong")], "wrong"),
+        ([True, False], "no reason"),
+    ],
+)
+def test_a_validator_may_refuse_by_returning_a_list_of_problems(make_manager, problems, reason):
+    with pytest.raises(MalformedError, match=reason):
+        make_manager(validate=lambda _: problems).read()
+    for no_problems in [], [None, True, ""]:
+        make_manager(validate=lambda _, result=no_problems: result).read()
+
+
+def test_a_refusal_blames_only_a_variable_whose_value_applies(make_manager, monkeypatch):
+    monkeypatch.setenv("APP_SERVER_PORT", "81")
+    with pytest.raises(MalformedError, match=r"server\.port is set in the program's overrides") as caught:
+        make_manager(environment=True, overrides={"server": {"port": 0}}, validate=reject_port_zero).read()
+    assert "APP_SERVER_PORT" not in str(caught.value)
+    with pytest.raises(InvalidArgumentError, match="APP_SERVER_PORT"):
+        make_manager(environment=True, validate=lambda _: "server: is wrong as a whole").read()
 
 
 def test_a_validator_may_refuse_by_returning_false(make_manager):
     settings = make_manager(validate=lambda settings: settings.ratio > 0)
-    settings.write(Settings(ratio=0.5))
+    settings.update(lambda _: Settings(ratio=0.5))
     with pytest.raises(InvalidArgumentError, match="refused"):
-        settings.write(Settings(ratio=0.0))
+        settings.update(lambda _: Settings(ratio=0.0))
     with pytest.raises(InvalidArgumentError, match="coroutine"):
-        make_manager(validate=lambda _: asyncio.sleep(0)).write(Settings())
+        make_manager(validate=lambda _: asyncio.sleep(0)).set("ratio", 0.5)
 
 
 @pytest.mark.parametrize(
@@ -107,7 +132,7 @@ def test_invalid_arguments_are_refused_by_name(make_manager, client):
     with pytest.raises(InvalidArgumentError, match=r"defaults: ratio: expected float, found null"):
         make_manager(Settings(ratio=None))
     with pytest.raises(TypeError, match="must be Settings, not dict"):
-        make_manager().write({"ratio": 1.0})
+        make_manager().update(lambda _: {"ratio": 1.0})
     with pytest.raises(TypeError, match="callable"):
         make_manager().on_change(None)
 

@@ -248,3 +248,16 @@ def test_a_program_that_dies_right_after_its_start_has_left_its_report(run_repor
     report, _ = run_reporting("os._exit(1)")
     # The first report says "starting" if the start has taken more than 250 ms.
     assert (report["state"], report["ended"]) in {("applied", False), ("starting", False)}
+
+
+def test_an_entry_in_another_spelling_than_that_of_a_lower_layer_is_reported_as_unknown(
+    make_manager, client, report_at
+):
+    @dataclasses.dataclass
+    class Flags:
+        features: dict[str, bool] = dataclasses.field(default_factory=lambda: {"dark_mode": True})
+
+    source = client.config_source("app")
+    revision = source.save({"features": {"dark-mode": False, "new": True}})
+    make_manager(Flags, overlays=[source], report=True).start_watch()
+    assert report_at(revision)["unknown"] == ["features.dark-mode"]

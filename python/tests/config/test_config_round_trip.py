@@ -5,7 +5,7 @@ import typing
 
 import pytest
 
-from gocore_etcd import ConflictError, InvalidArgumentError, MalformedError, Range, config
+from gocore_etcd import InvalidArgumentError, MalformedError, Range, config
 
 pydantic = pytest.importorskip("pydantic")
 
@@ -26,7 +26,7 @@ def test_names_come_back_from_etcd_also_those_that_older_library_versions_have_s
     def manager():
         return config.Manager("app", kind(labels={}), source=client.config_source("app"))
 
-    manager().write(kind(labels=NAMES))
+    manager().update(lambda _: kind(labels=NAMES))
     assert manager().read() == kind(labels=NAMES)
     if kind is dict:
         return
@@ -37,7 +37,7 @@ def test_names_come_back_from_etcd_also_those_that_older_library_versions_have_s
     expected = {"k8s.io/app": "web", "k8s.io/tier": "7", "org.app": "INFO", "zone": "no"}
     settings = manager()
     assert settings.read() == kind(labels=expected)
-    settings.write(kind(labels=expected | {"zone": "b"}))
+    settings.update(lambda _: kind(labels=expected | {"zone": "b"}))
     assert manager().read() == kind(labels=expected | {"zone": "b"})
     assert client.kv.get(f"{prefix}labels.k8s.io/tier").value == b"7"
 
@@ -103,13 +103,11 @@ def test_an_update_is_made_again_if_another_client_was_first(client):
     def add_one(settings):
         seen.append(settings["count"])
         if len(seen) == 1:
-            theirs.write({"count": 5, "name": "b"})
+            theirs.update(lambda _: {"count": 5, "name": "b"})
         settings["count"] += 1
 
     assert ours.update(add_one) == {"count": 6, "name": "b"}
     assert seen == [0, 5]
-    with pytest.raises(ConflictError, match="count"):
-        theirs.write({"count": 7, "name": "b"})
     assert theirs.update(lambda settings: settings | {"name": "c"}) == {"count": 6, "name": "c"}
     with pytest.raises(TypeError, match="change must be a plain function"):
         ours.update(None)
@@ -184,7 +182,7 @@ def test_another_variant_has_its_own_defaults(make_manager, config_dir):
     config_dir.write("stores: {main: {kind: cache}}")
     settings = make_manager(Stores())
     assert settings.read() == Stores({"main": Cache()})
-    settings.write(Stores({"main": File(size=7)}))
+    settings.update(lambda _: Stores({"main": File(size=7)}))
     assert make_manager(Stores()).read() == Stores({"main": File(size=7)})
 
 
@@ -201,5 +199,5 @@ def test_defaults_are_saved_without_secrets_or_not_at_all(client):
     assert saving.read() == Service()
     assert stored()
     assert b"hush" not in b"".join(stored())
-    saving.write(Service(database=Database(password="new")))
+    saving.update(lambda _: Service(database=Database(password="new")))
     assert source.load()["database.password"] == "new"

@@ -27,7 +27,7 @@ def test_a_pydantic_model_validates_and_errors_contain_no_values(make_manager, c
     settings = make_manager(Model())
     read = settings.read()
     assert (read.database.password.get_secret_value(), read.database.port, read.name) == ("hush", 1, "b")
-    settings.write(read.model_copy(update={"name": "c"}))
+    settings.update(lambda newest: newest.model_copy(update={"name": "c"}))
     assert FileSource(config_dir.path, "app").load()["database.password"] == "hush"
     config_dir.write("database: {password: [hush], dbPort: -1}")
     with pytest.raises(MalformedError, match=r"database\.dbPort: .*greater than 0") as caught:
@@ -93,7 +93,7 @@ def test_values_are_converted_to_the_annotated_type(make_manager, config_dir, te
     config_dir.write(text)
     settings = make_manager(AllFieldTypes())
     assert getattr(settings.read(), field) == value
-    settings.write(settings.get())
+    settings.update(lambda newest: newest)
     assert getattr(make_manager(AllFieldTypes()).read(), field) == value
 
 

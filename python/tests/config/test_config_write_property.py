@@ -81,8 +81,6 @@ class Change:
         try:
             if self.method == "update":
                 manager.update(changed)
-            elif self.method == "write":
-                manager.write(changed(manager.get()))
             elif self.value is None:
                 manager.unset(path)
             else:
@@ -93,7 +91,7 @@ class Change:
 
 
 def any_change(rng, part, values):
-    method, old = rng.choice(["set", "update", "write"]), values[part]
+    method, old = rng.choice(["set", "update"]), values[part]
 
     def other(value, choices):
         return rng.choice([each for each in choices if each != value])

@@ -59,7 +59,7 @@ def write_refused_settings(_client, _):
         if settings["port"]:
             raise ValueError("refused")
 
-    config.Manager("app", {"port": 0}, validate=refuse).write({"port": 1})
+    config.Manager("app", {"port": 0}, validate=refuse).update(lambda _: {"port": 1})
 
 
 def give_defaults_of_a_wrong_type(_client, _):

@@ -16,7 +16,7 @@ from gocore_etcd import Subscription
 each_api = pytest.mark.parametrize("api", ["blocking", "asyncio"], indirect=True)
 """Run a test with the blocking API, and again with the asyncio API. The test uses both in the same way."""
 
-SYNC_CALLBACKS = {"validate", "where"}
+SYNC_CALLBACKS = {"change", "validate", "where"}
 """The keyword arguments whose functions even the asyncio API calls without awaiting the result."""
 
 

@@ -154,11 +154,11 @@ SCENARIOS = {
         def change():
             while True:
                 registration.update(address=str(time.monotonic()))
-                settings.write({"a": time.monotonic()})
+                settings.set("a", time.monotonic())
 
         registration.on_state(lambda state: time.sleep(60))
         view.on_change(lambda instances: time.sleep(60))
-        settings.on_change(lambda old, new: settings.write({"a": time.monotonic()}))
+        settings.on_change(lambda old, new: settings.set("a", time.monotonic()))
         client.watch_service(key, lambda event: client.discover(key))
         threading.Thread(target=view.wait_synced, args=[2], daemon=True).start()
         threading.Thread(target=change, daemon=True).start()

@@ -276,7 +276,7 @@ void use(const Client &client, const Lock &lock, const Leadership &leadership, c
     registration.update({}, error), registration.pause(error), registration.resume(error), registration.deregister(error);
     view.wait_synced(error), view.wait_synced(1, error), view.wait_synced(1, ttl, error);
     source.load(error), source.save("{}", error);
-    manager.read(error), manager.write("{}", error), manager.update(unchanged, error), manager.start_watch(error);
+    manager.read(error), manager.update(unchanged, error), manager.start_watch(error);
     manager.stop_watch(error), manager.reset();
 }
 "#;

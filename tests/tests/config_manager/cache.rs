@@ -48,7 +48,7 @@ async fn a_program_that_restarts_while_etcd_is_frozen_serves_with_yesterdays_con
         let client = lazy_client(&server.endpoint(), cache.path()).await;
         let (manager, view) = (etcd_manager(&client), client.service_view("billing").expect("a view"));
         manager.start_watch().await.expect("watch");
-        manager.write(settings("b", 81)).await.expect("write");
+        manager.update(|_| settings("b", 81)).await.expect("update");
         view.wait_synced(1).await.expect("synced");
         client.close().await.expect("close");
     }
@@ -208,7 +208,7 @@ async fn a_restarted_program_may_start_with_the_last_accepted_configuration_and_
         Client::connect(ClientConfig::new([server.endpoint()]).cache_dir(cache.path())).await.expect("connect")
     };
     let client = restarted().await;
-    etcd_manager(&client).write(settings("b", 81)).await.expect("write");
+    etcd_manager(&client).update(|_| settings("b", 81)).await.expect("update");
     client.close().await.expect("close");
     make_a_day_old(cache.path());
     direct.kv().put(format!("{PREFIX}server.port"), "0").await.expect("put");
@@ -261,7 +261,7 @@ async fn the_last_accepted_document_stands_in_for_one_that_is_not_yaml_until_its
 async fn cache_before_a_refused_port(server: &Server) -> tempfile::TempDir {
     let cache = tempfile::tempdir().expect("a directory");
     let client = lazy_client(&server.endpoint(), cache.path()).await;
-    etcd_manager(&client).write(settings("b", 81)).await.expect("write");
+    etcd_manager(&client).update(|_| settings("b", 81)).await.expect("update");
     client.close().await.expect("close");
     make_a_day_old(cache.path());
     client_of(server).await.kv().put(format!("{PREFIX}server.port"), "0").await.expect("put");

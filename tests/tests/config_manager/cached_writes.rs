@@ -19,7 +19,7 @@ async fn with_outdated_cache(server: &Server, request_timeout: Duration) -> (Man
     let (cache, proxy) = (tempfile::tempdir().expect("a directory"), Proxy::start(server.address()));
     let config = ClientConfig::new([proxy.endpoint()]).lazy(true).cache_dir(cache.path());
     let earlier = Client::connect(config.clone()).await.expect("connect");
-    manager_of(&earlier).write(settings("a", 80)).await.expect("write");
+    manager_of(&earlier).update(|_| settings("a", 80)).await.expect("update");
     earlier.close().await.expect("close");
     manager_of(&client_of(server).await).set("server.port", 81).await.expect("set");
     proxy.reset_and_refuse_connections();
@@ -27,10 +27,9 @@ async fn with_outdated_cache(server: &Server, request_timeout: Duration) -> (Man
 }
 
 #[tokio::test]
-async fn writing_the_cached_values_fails_without_etcd_and_an_update_leaves_them_active() {
+async fn an_update_to_the_cached_values_fails_without_etcd_and_leaves_them_active() {
     let server = Server::plain().await;
     let (manager, _proxy, _cache) = with_outdated_cache(&server, Duration::from_secs(2)).await;
-    assert_eq!(manager.write(settings("a", 80)).await.expect_err("write").kind(), ErrorKind::Unavailable);
     assert_eq!(manager.update(|_| settings("a", 80)).await.expect_err("update").kind(), ErrorKind::Unavailable);
     assert_eq!(*manager.get(), settings("a", 80));
     assert!(manager.last_error().is_some());

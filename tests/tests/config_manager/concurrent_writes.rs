@@ -1,4 +1,4 @@
-//! `update` and `write` while somebody else saves.
+//! Writes while somebody else saves.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -35,8 +35,7 @@ fn overtaken(base: &Directory, other: &'static str) -> Manager<Value> {
 async fn a_write_is_refused_if_it_is_invalid_together_with_a_concurrent_one() {
     let base = Directory::empty();
     let manager = overtaken(&base, "{min: 1, max: 4}\n");
-    let read = manager.read().await.expect("read");
-    let error = manager.write(with(&read, "min", 5)).await.expect_err("above the new max");
+    let error = manager.update(|old| with(old, "min", 5)).await.expect_err("above the new max");
     assert_eq!((error.kind(), base.read().as_str()), (ErrorKind::InvalidArgument, "{min: 1, max: 4}\n"));
 }
 
@@ -96,7 +95,6 @@ async fn each_write_pauses_after_a_conflict_and_gives_up_after_100_attempts() {
         assert_eq!((error.kind(), saves.swap(0, Ordering::Relaxed)), (ErrorKind::Conflict, 100));
     };
     manager.read().await.expect("read");
-    assert_ended(manager.write(json!({"port": 2})).await.map(drop));
     assert_ended(manager.set("port", 2).await.map(drop));
     assert_ended(manager.unset("port").await.map(drop));
     assert_ended(manager.update(|old| with(old, "port", 2)).await.map(drop));
@@ -123,10 +121,28 @@ async fn many_updates_of_one_manager_take_no_more_validations_at_once_than_one_b
 }
 
 #[tokio::test]
+async fn many_sets_of_one_manager_do_not_compete() {
+    let server = Server::plain().await;
+    let source = client_of(&server).await.config_source("app").expect("a source");
+    let validations = Arc::new(AtomicUsize::new(0));
+    let counter = Arc::clone(&validations);
+    let manager = Manager::new("app", json!({})).source(source).validate(move |_: &Value| {
+        counter.fetch_add(1, Ordering::Relaxed);
+        Ok::<_, &str>(())
+    });
+    manager.set("n0", 0).await.expect("set");
+    validations.store(0, Ordering::Relaxed);
+    without_timers(join_all((0..20).map(async |n| manager.set(&format!("n{n}"), 1).await.expect("set")))).await;
+    assert_eq!((manager.get().as_object().expect("a map").len(), validations.load(Ordering::Relaxed)), (20, 20));
+}
+
+#[tokio::test]
 async fn a_write_goes_on_while_the_validator_of_an_earlier_one_waits_for_it() {
     let base = Directory::with("port: 1");
     let engine = Engine::new(Setup { name: "app".into(), path: base.path(), ..Setup::default() }, ()).expect("valid");
-    let write = async |yaml| engine.write(&engine.snapshot(), Document::from_yaml(yaml).expect("YAML")).await;
-    let _in_validation = write("limit: 2").await.expect("a candidate");
-    tokio::time::timeout(WAIT_TIMEOUT, write("pool: 2")).await.expect("in time").expect("a candidate");
+    let _in_validation = engine.update(/* waits_for_turn */ true).await.expect("a candidate");
+    tokio::time::timeout(WAIT_TIMEOUT, engine.update(/* waits_for_turn */ true))
+        .await
+        .expect("in time")
+        .expect("a candidate");
 }

@@ -24,9 +24,8 @@ async fn assert_kept_after(manager: &Manager<Settings>, delete: impl AsyncFnOnce
         manager.set("host", "b").await.err(),
         manager.unset("host").await.err(),
         manager.update(|_| settings("b", 1)).await.err(),
-        manager.write(settings("b", 1)).await.err(),
     ];
-    assert_eq!(errors.map(|error| error.map(|error| error.kind())), [Some(ErrorKind::NotFound); 4]);
+    assert_eq!(errors.map(|error| error.map(|error| error.kind())), [Some(ErrorKind::NotFound); 3]);
     assert_eq!(*manager.get(), settings("a", 1));
 }
 

@@ -1,10 +1,12 @@
 //! A key such as `db.port` is a part of the section `db`, also for a write.
 
+use std::collections::BTreeMap;
+
 use gocore_etcd_core::ErrorKind;
 use gocore_etcd_core::config::{Document, Manager};
 use serde_json::{Value, json};
 
-use crate::fixtures::{Directory, manager, settings};
+use crate::fixtures::{Directory, Server, manager, settings};
 
 fn shop(directory: &Directory) -> Manager<Value> {
     let defaults = json!({"db": {"host": "localhost", "port": 1, "pool": {"min": 1, "max": 1}}, "levels": {}});
@@ -65,23 +67,26 @@ async fn a_section_for_keys_with_dots_is_validated_even_if_a_higher_layer_hides_
 }
 
 #[tokio::test]
-async fn a_write_of_a_section_refuses_to_remove_a_map_that_may_be_an_entry_of_its_own() {
+async fn a_write_of_a_section_keeps_a_map_that_is_an_entry_of_its_own() {
     let before = "loggers:\n  django: {level: INFO}\n  django.request: {level: ERROR}\n";
     let directory = Directory::with(before);
-    let open = |loggers| Manager::new("app", json!({"loggers": loggers})).path(directory.path());
-    let manager = open(json!({"django": {"level": ""}}));
-    let set = manager.set("loggers.django", json!({"level": "DEBUG"})).await;
-    for error in [set, manager.unset("loggers.django").await].map(|result| result.expect_err("refused")) {
+    let manager = Manager::new("app", json!({"loggers": {"django": {"level": ""}}})).path(directory.path());
+    manager.set("loggers.django", json!({"level": "DEBUG"})).await.expect("set");
+    assert_eq!(directory.read(), before.replace("INFO", "DEBUG"));
+    manager.unset("loggers.django").await.expect("unset");
+    assert_eq!(directory.read(), "loggers:\n  django.request: {level: ERROR}\n");
+}
+
+#[tokio::test]
+async fn a_write_of_a_section_refuses_to_remove_a_map_that_may_be_an_entry_of_its_own() {
+    let before = "shop: {port: 1}\nshop.eu: {unknown: 2}\n";
+    let directory = Directory::with(before);
+    let manager =
+        Manager::new("app", BTreeMap::from([("shop".to_owned(), Server { port: 80 })])).path(directory.path());
+    let set = manager.set("shop", json!({"port": 3})).await;
+    for error in [set, manager.unset("shop").await].map(|result| result.expect_err("refused")) {
         assert_eq!(error.kind(), ErrorKind::InvalidArgument);
-        assert!(error.to_string().contains(r"loggers.django\.request"), "{error}");
+        assert!(error.to_string().contains(r"shop\.eu"), "{error}");
     }
     assert_eq!(directory.read(), before);
-
-    // What the error advises.
-    let knows_both = open(json!({"django": {"level": ""}, "django.request": {"level": ""}}));
-    knows_both.set("loggers.django", json!({"level": "DEBUG"})).await.expect("it is an entry of its own");
-    assert_eq!(directory.read(), before.replace("INFO", "DEBUG"));
-    manager.unset(r"loggers.django\.request").await.expect("unset");
-    manager.set("loggers.django", json!({"level": "INFO"})).await.expect("no other part is left");
-    assert_eq!(directory.read(), "loggers:\n  django: {level: INFO}\n");
 }

@@ -87,17 +87,13 @@ async fn a_program_can_write_another_variant() {
     let settings = |store, other| BTreeMap::from([("store".to_owned(), store), ("other".to_owned(), other)]);
     let manager = || Manager::new("app", settings(disk(), disk())).path(directory.path());
     let written = || settings(Store::Memory { size: 5 }, disk());
-    let writing = manager();
-    writing.read().await.expect("read");
-    writing.write(written()).await.expect("write");
+    manager().update(|_| written()).await.expect("update");
     assert_eq!(*manager().read().await.expect("read"), written());
 
     let directory = Directory::empty();
     let manager = || Manager::new("app", BTreeMap::from([("at".to_owned(), file())])).path(directory.path());
     let written = || BTreeMap::from([("at".to_owned(), Target::Server { url: "b".to_owned(), retries: 3 })]);
-    let writing = manager();
-    writing.read().await.expect("read");
-    writing.write(written()).await.expect("write");
+    manager().update(|_| written()).await.expect("update");
     assert_eq!(*manager().read().await.expect("read"), written());
 }
 

@@ -60,7 +60,7 @@ async fn defaults_are_not_saved_between_the_delete_and_the_put_of_a_program_in_g
     assert_eq!(stored_values(&client).await.len(), 4);
     // Keys that the Go program has written keep their spelling, including those that are unknown here.
     expected.server.port = 8;
-    manager.write(expected).await.expect("write");
+    manager.update(|_| expected.clone()).await.expect("update");
     let now = stored_values(&client).await;
     let now: Vec<_> = now.iter().map(|(path, value)| (path.as_str(), value.as_str())).collect();
     assert_eq!(now, [("host", "go"), ("maxconnections", "5"), ("newer", "1"), ("server.port", "8")]);
@@ -98,7 +98,7 @@ async fn a_write_keeps_the_values_of_concurrent_writes() {
     let source = ContendedSource(client.config_source("app").expect("a source"), client.clone(), AtomicUsize::new(0));
     let manager = manager(settings("a", 1)).source(source);
     manager.read().await.expect("read");
-    manager.write(settings("a", 2)).await.expect("no conflict");
+    manager.update(|_| settings("a", 2)).await.expect("no conflict");
     let now = stored_values(&client).await;
     assert_eq!(["other0", "other1", "server.port"].map(|path| now[path].as_str()), ["1", "1", "2"]);
 }
@@ -135,7 +135,7 @@ async fn a_write_that_returns_late_does_not_undo_a_later_one() {
     let manager = manager(settings("a", 1)).source(source);
     let reported = HandlerCalls::of(&manager);
     manager.start_watch().await.expect("watch");
-    let (written, ()) = tokio::join!(manager.write(settings("a", 2)), async {
+    let (written, ()) = tokio::join!(manager.update(|_| settings("a", 2)), async {
         assert_eq!(reported.next().await, "1 -> 2");
         other.set("server.port", 3).await.expect("set");
         assert_eq!(reported.next().await, "2 -> 3");

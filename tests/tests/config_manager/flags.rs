@@ -17,7 +17,7 @@ async fn given_flags_override_what_is_stored_and_are_never_written() {
     // The manager's options can still be set after the flags.
     let manager = manager.strict(true);
     assert_eq!(*manager.read().await.expect("read"), settings("file", 2));
-    manager.write(settings("new", 2)).await.expect("write");
+    manager.update(|_| settings("new", 2)).await.expect("update");
     assert_eq!(directory.read(), "host: new\nserver: {port: 1}\n");
 }
 

@@ -30,7 +30,7 @@ mod reports;
 mod serde_oracle;
 mod set;
 mod similar_names;
-mod stale_writes;
+mod spellings;
 mod start;
 mod typed;
 mod untyped;

@@ -34,9 +34,9 @@ async fn overrides_win_over_overlays_over_the_file_over_the_defaults() {
     let mut expected = settings("base", 2);
     expected.max_connections = 3;
     assert_eq!(*manager.read().await.expect("read"), expected);
-    // `write` stores only the changed values, in the file's spelling.
+    // `update` stores only the changed values, in the file's spelling.
     expected.host = "written".to_owned();
-    manager.write(expected.clone()).await.expect("write");
+    manager.update(|_| expected.clone()).await.expect("update");
     assert_eq!(*manager.get(), expected);
     assert_eq!(base.read(), "Server: {Port: 1}\nHOST: written\n");
 }
@@ -75,7 +75,7 @@ async fn a_refused_configuration_leaves_the_old_one_active_and_reports_why() {
     assert_eq!(reported.next().await, "1 -> 2");
     assert!(manager.last_error().is_none());
     manager.read().await.expect("read");
-    let error = manager.write(settings("a", 0)).await.expect_err("refused");
+    let error = manager.update(|_| settings("a", 0)).await.expect_err("refused");
     assert_eq!((error.kind(), directory.read().as_str()), (ErrorKind::InvalidArgument, "server: {port: 2}"));
     assert!(manager.last_error().is_none(), "the stored configuration is active");
     reported.assert_no_more();
@@ -204,18 +204,18 @@ async fn handlers_are_called_in_order_and_one_that_panics_or_writes_disturbs_no_
     manager.on_change(move |_, new| {
         // A handler may start a write, but must not wait for it.
         let (Some(manager), 2) = (writer.upgrade(), new.server.port) else { return };
-        runtime.spawn(async move { manager.write(settings("a", 3)).await });
+        runtime.spawn(async move { manager.update(|_| settings("a", 3)).await });
     });
     let reported = HandlerCalls::of(&manager);
     let log = Log::capture("gocore_etcd_core=warn");
-    manager.write(settings("a", 2)).await.expect("write");
+    manager.update(|_| settings("a", 2)).await.expect("update");
     for change in ["1 -> 2", "2 -> 3"] {
         assert!(reported.next().await.contains("it panicked: a bug in the program"));
         assert_eq!(reported.next().await, change);
     }
     assert!(manager.last_error().is_some_and(|error| error.to_string().contains("a bug in the program")));
     assert!(log.text().contains("a handler of the configuration panicked"));
-    manager.write(settings("a", 3)).await.expect("write");
+    manager.update(|_| settings("a", 3)).await.expect("update");
     reported.assert_no_more();
 }
 
@@ -273,25 +273,15 @@ async fn an_invalid_name_or_a_panicking_validator_is_refused_and_the_defaults_ap
 }
 
 #[tokio::test]
-async fn a_write_keeps_what_others_have_changed_and_refuses_to_undo_it() {
+async fn an_update_keeps_what_others_have_changed_since_the_last_read() {
     let directory = Directory::with("# Ours\nhost: a\nserver: {port: 1}\n");
     let manager = manager(settings("a", 80)).path(directory.path());
     manager.read().await.expect("read");
-    directory.write("# Theirs\nhost: a\nmax_connections: 99\nserver: {port: 2}\n");
-    let mut wanted = settings("b", 1);
-    manager.write(wanted.clone()).await.expect("write");
-    assert_eq!(directory.read(), "# Theirs\nhost: b\nmax_connections: 99\nserver: {port: 2}\n");
-    let mut expected = settings("b", 2);
-    expected.max_connections = 99;
-    assert_eq!(*manager.get(), expected);
-
-    directory.write("host: c\nserver: {port: 2}\n");
-    wanted = (*manager.get()).clone();
-    wanted.host = "d".to_owned();
-    let error = manager.write(wanted).await.expect_err("both have changed it");
-    assert_eq!(error.kind(), ErrorKind::Conflict, "{error}");
-    assert!(error.to_string().contains("\"host\" was changed by somebody else"), "{error}");
-    assert_eq!(directory.read(), "host: c\nserver: {port: 2}\n");
+    directory.write("# Theirs\nhost: c\nmax_connections: 99\nserver: {port: 2}\n");
+    let active =
+        manager.update(|old| Settings { host: format!("{}2", old.host), ..old.clone() }).await.expect("update");
+    assert_eq!(directory.read(), "# Theirs\nhost: c2\nmax_connections: 99\nserver: {port: 2}\n");
+    assert_eq!(*active, Settings { max_connections: 99, ..settings("c2", 2) });
 }
 
 #[tokio::test]
@@ -300,7 +290,7 @@ async fn defaults_are_not_saved_if_the_option_is_off() {
     let manager = manager(settings("a", 80)).path(directory.path()).save_defaults(false);
     manager.start_watch().await.expect("watch");
     assert_eq!(std::fs::read_dir(directory.path()).expect("a directory").count(), 0);
-    manager.write(settings("a", 81)).await.expect("write");
+    manager.update(|_| settings("a", 81)).await.expect("update");
     assert_eq!(directory.read(), "server:\n  port: 81\n", "only what differs from them");
 }
 

@@ -34,8 +34,8 @@ async fn a_program_starts_without_an_optional_overlay_and_adds_it_later() {
     proxy.end_fault();
     assert_eq!(reported.next().await, "1 -> 2");
     assert!(manager.last_error().is_none());
-    // `write` does not store the overlay's values in the file.
-    manager.write(settings("written", 2)).await.expect("write");
+    // `update` does not store the overlay's values in the file.
+    manager.update(|_| settings("written", 2)).await.expect("update");
     assert_eq!(reported.next().await, "2 -> 2");
     direct.kv().delete(Range::prefix("/go-core/config/app/")).await.expect("delete");
     assert_eq!(reported.next().await, "2 -> 1");

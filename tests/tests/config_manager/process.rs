@@ -83,7 +83,7 @@ async fn defaults_that_cannot_be_saved_still_apply() {
     let manager = manager(settings("a", 80)).path(env::var(DIRECTORY).expect("a directory")).save_defaults(true);
     assert_eq!(*manager.read().await.expect("read"), settings("a", 80));
     assert_eq!(log.lines(&["WARN", "the defaults could not be saved", "read only"]).len(), 1);
-    let error = manager.write(settings("a", 1)).await.expect_err("a read-only mount");
+    let error = manager.update(|_| settings("a", 1)).await.expect_err("a read-only mount");
     assert_eq!(error.kind(), gocore_etcd_core::ErrorKind::ReadOnly, "{error}");
     assert_eq!(manager.get().server.port, 80);
 }

@@ -81,11 +81,14 @@ async fn a_write_without_a_change_keeps_the_names_that_the_watch_has_reported_me
     let engine = Engine::new(setup, ()).expect("an engine");
     let values = Document::from_yaml("sites: {example: {com: {port: 1}}}").expect("YAML");
     let accept = async |candidate| drop(engine.accept(candidate, values.clone(), ()).await.expect("accepted"));
-    accept(engine.read().await.expect("read")).await;
+    let Ok(Step::Validate(read)) = engine.update(/* waits_for_turn */ true).await else { panic!("no step") };
+    let Ok(Step::Change(newest, attempt)) = engine.accept(*read, values.clone(), ()).await else { panic!("no step") };
     let mut watch = engine.watch().expect("a watch");
     let mut next = async || tokio::time::timeout(WAIT_TIMEOUT, watch.next()).await.expect("a change").expect("valid");
 
-    let Ok(Step::Validate(write)) = engine.write(&engine.snapshot(), values.clone()).await else { panic!("no step") };
+    let Ok(Step::Validate(write)) = engine.write(&newest, *attempt, values.clone().into()).await else {
+        panic!("no step")
+    };
     put(&client, "sites.example.com.port", r#"1 # ["sites","example","com","port"]"#).await;
     let renamed = next().await;
     let with_new_names = renamed.document().raw();

@@ -68,13 +68,12 @@ async fn a_stored_value_that_is_refused_can_be_repaired() {
     let base = Directory::with("server: {port: 1}\n");
     let manager = manager(settings("a", 80)).path(base.path());
     manager.read().await.expect("read");
-    for (wrong, way) in [("0", "set"), ("{a: 1}", "set"), ("x", "unset"), ("0", "write")] {
+    for (wrong, way) in [("0", "set"), ("{a: 1}", "set"), ("x", "unset")] {
         base.write(&format!("server: {{port: {wrong}}}\n"));
         assert_eq!(manager.read().await.expect_err("refused").kind(), ErrorKind::Malformed);
         match way {
             "set" => drop(manager.set("server.port", 2).await.expect(way)),
-            "unset" => drop(manager.unset("server.port").await.expect(way)),
-            _ => manager.write(settings("a", 3)).await.expect(way),
+            _ => drop(manager.unset("server.port").await.expect(way)),
         }
         assert!(manager.last_error().is_none());
         manager.read().await.expect("repaired");

@@ -35,7 +35,7 @@ async fn a_strict_update_keeps_values_without_a_default_and_stores_none_of_anoth
         let manager = manager(&directory, strict);
         manager.update(|_| json!({"port": 81, "tag": "", "labels": {}})).await.unwrap();
         assert_eq!(directory.read(), expected);
-        let wrong = manager.write(json!({"port": "x", "tag": "", "labels": {}})).await;
+        let wrong = manager.update(|_| json!({"port": "x", "tag": "", "labels": {}})).await;
         assert_eq!(wrong.err().map(|error| error.kind()), Some(ErrorKind::InvalidArgument));
     }
 }

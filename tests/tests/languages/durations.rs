@@ -28,7 +28,7 @@ async fn assert_doubles(double: impl AsyncFn(&Server)) {
     let settings = Manager::new("shop", Settings { timeout: Duration::ZERO }).source(source);
     settings.read().await.expect("read");
     for timeout in [Duration::from_millis(5_430_250), Duration::from_millis(250), Duration::from_micros(15)] {
-        settings.write(Settings { timeout }).await.expect("write");
+        settings.update(|_| Settings { timeout }).await.expect("update");
         double(&server).await;
         assert_eq!(settings.read().await.expect("read").timeout, 2 * timeout);
     }

@@ -15,13 +15,11 @@ fn map(text: &str) -> Map {
 fn edit(before: &Map, wanted: &Map, last_read: &Map) -> Edit {
     Edit {
         leaves: leaf_edits(before, wanted),
-        last_read_document: Some(Arc::new(last_read.clone())),
+        last_read_document: Arc::new(last_read.clone()),
         last_read_entries: None,
-        refused_document: None,
         whole_document: wanted.clone(),
         overriding_layers: Map::new(),
         from_other_layers: Map::new(),
-        same_value_conflicts: false,
         names: Names::all_fields(),
     }
 }
@@ -79,11 +77,7 @@ fn only_a_value_that_two_clients_have_changed_is_a_conflict() {
         assert!(error.kind() == ErrorKind::Conflict && error.to_string().contains("changed by somebody"), "{error}");
     }
     let both = map("{port: 81, labels: {b: 2}}");
-    assert_eq!(edited(&edit, &both).unwrap(), both, "both want the same");
-    assert!(
-        edited(&Edit { same_value_conflicts: true, ..edit }, &both).is_err(),
-        "unless the new value depends on the old one"
-    );
+    assert!(edited(&edit, &both).is_err(), "the same new value may depend on the old one");
 }
 
 #[test]
@@ -261,12 +255,6 @@ proptest! {
     #[test]
     fn an_empty_edit_keeps_the_stored_document(known in any_leaves(), stored in any_leaves()) {
         prop_assert_eq!(edited(&edit(&known, &known, &known), &stored).unwrap(), stored);
-    }
-
-    /// Applying the edit again changes nothing.
-    #[test]
-    fn an_edit_can_be_applied_again(known in any_leaves(), wanted in any_leaves()) {
-        prop_assert_eq!(edited(&edit(&known, &wanted, &known), &wanted).unwrap(), wanted);
     }
 }
 

@@ -105,7 +105,6 @@ pub(super) const CALLS: &[(&str, &str, Kind, Permission)] = &[
     ("ConfigSource.forget_history", "config_source_forget_history", Write, Needed),
     ("Manager.read", "config_manager_read", Read, Needed),
     ("Manager.start_watch", "config_manager_start_watch", Read, Needed),
-    ("Manager.write", "config_manager_write", Write, Needed),
     ("Manager.update", "config_manager_update", Write, Needed),
     ("Manager.set", "config_manager_set", Write, Needed),
     ("Manager.unset", "config_manager_unset", Write, Needed),

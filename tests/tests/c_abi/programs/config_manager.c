@@ -98,11 +98,11 @@ static void test_read_and_write(void)
     EXPECT(OK, gocore_etcd_config_manager_read(manager, 0, &err));
     check_document(file, "{\"host\":\"a\",\"port\":80}");
     CHECK(validated.called == 1 && validated_on_this_thread());
-    EXPECT(OK, gocore_etcd_config_manager_write(manager, "{\"host\":\"b\",\"port\":81}", 20000, &err));
+    EXPECT(OK, update_to(manager, "{\"host\":\"b\",\"port\":81}", &err));
     check_document(file, "{\"host\":\"b\",\"port\":81}");
-    EXPECT(INVALID_ARGUMENT, gocore_etcd_config_manager_write(manager, "{\"host\":\"b\",\"port\":0}", 0, &err));
+    EXPECT(INVALID_ARGUMENT, update_to(manager, "{\"host\":\"b\",\"port\":0}", &err));
     /* A value that is left out would come back from the defaults, so this is refused. */
-    EXPECT(INVALID_ARGUMENT, gocore_etcd_config_manager_write(manager, "{\"host\":\"b\"}", 0, &err));
+    EXPECT(INVALID_ARGUMENT, update_to(manager, "{\"host\":\"b\"}", &err));
     CHECK(gocore_etcd_config_manager_last_error(manager) == NULL);
     write_file(directory, "app", "port: 0\n");
     EXPECT(MALFORMED, gocore_etcd_config_manager_read(manager, 0, &err));
@@ -251,16 +251,16 @@ static void test_async_calls(void)
     gocore_etcd_config_manager_settings settings = settings_of(fresh_directory(directory));
     gocore_etcd_config_manager *manager = new_manager(&settings);
 
-#define WRITE(json) gocore_etcd_config_manager_write_async(manager, json, 0, on_done, &done, on_free, &err)
+#define SET_PORT(json) gocore_etcd_config_manager_set_async(manager, "port", json, NULL, 0, on_done, &done, on_free, &err)
     EXPECT(OK, gocore_etcd_config_manager_read_async(manager, 0, on_done, &done, on_free, &err));
     wait_for_result(&done, GOCORE_ETCD_STATUS_OK);
     CHECK(validated.called == 1 && !validated_on_this_thread());
-    EXPECT(OK, WRITE("{\"host\":\"a\",\"port\":81}"));
+    EXPECT(OK, SET_PORT("81"));
     wait_for_result(&done, GOCORE_ETCD_STATUS_OK);
     check_active(manager, "{\"host\":\"a\",\"port\":81}");
-    EXPECT(OK, WRITE("{\"host\":\"a\",\"port\":0}"));
+    EXPECT(OK, SET_PORT("0"));
     wait_for_result(&done, GOCORE_ETCD_STATUS_INVALID_ARGUMENT);
-    REFUSED("json", WRITE("{"));
+    REFUSED("json", SET_PORT("{"));
     check_not_started(&done);
     EXPECT(OK, gocore_etcd_config_manager_update_async(manager, increment_port_async, 0, on_done, &done, on_free,
                                                        &err));

@@ -54,12 +54,13 @@ static void test_read_and_write()
     auto manager = etcd::ConfigManager::create(settings_of(directory));
     CHECK(manager.get() == R"({"host":"a","port":80})");
     manager.read();
-    manager.write(R"({"host": "b", "port": 81})", 20s);
+    manager.update([](std::string_view) { return R"({"host": "b", "port": 81})"; }, 20s);
     CHECK(manager.get() == R"({"host":"b","port":81})");
     CHECK(!manager.last_error());
     for (const auto &[port, why] : {std::pair{"0", "port must not be 0"}, std::pair{"1", "port 1 is taken"}}) {
         etcd::Error error;
-        CHECK(!manager.write(std::string(R"({"host": "b", "port": )") + port + "}", {}, error));
+        const std::string json = std::string(R"({"host": "b", "port": )") + port + "}";
+        CHECK(!manager.update([&](std::string_view) { return json; }, {}, error));
         CHECK(error.status() == GOCORE_ETCD_STATUS_INVALID_ARGUMENT);
         CHECK(std::string(error.what()).find(why) != std::string::npos);
         CHECK(!manager.last_error());
@@ -235,7 +236,8 @@ static void an_update_fails_if_its_function_throws()
     const auto with_nul = [](std::string_view) { return R"({"host": "b", "port": 80})" + std::string(1, '\0'); };
     CHECK(!manager.update(with_nul, error) && manager.get() == R"({"host":"a","port":80})");
     const auto with_failed_call = [&](std::string_view) {
-        CHECK(!manager.write(R"({"host": "a", "port": 123456789012345678901234567891})", error));
+        const auto too_long = [](std::string_view) { return R"({"host": "a", "port": 123456789012345678901234567891})"; };
+        CHECK(!manager.update(too_long, error));
         CHECK(error.status() == GOCORE_ETCD_STATUS_INVALID_ARGUMENT);
         return std::string(R"({"host": "b", "port": 80})");
     };
@@ -278,16 +280,16 @@ static void test_async_calls()
     auto manager = etcd::ConfigManager::create(settings_of(directory));
     manager.read_async({}, succeeds);
     done.wait_until(1);
-    manager.write_async(R"({"host": "b", "port": 81})", {}, succeeds);
+    manager.set_async("port", 81, {}, succeeds);
     done.wait_until(2);
-    CHECK(manager.get() == R"({"host":"b","port":81})");
+    CHECK(manager.get() == R"({"host":"a","port":81})");
     manager.start_watch_async({}, succeeds);
     done.wait_until(3);
     manager.update_async([](std::string_view) { return R"({"host": "c", "port": 82})"; }, {}, succeeds);
     done.wait_until(4);
     CHECK(manager.get() == R"({"host":"c","port":82})");
     etcd::Error error;
-    CHECK(!manager.write_async("{", {}, [](const etcd::Error &) { std::abort(); }, error) && error);
+    CHECK(!manager.set_async("port", etcd::ConfigValue::json("{"), {}, [](const etcd::Error &) { std::abort(); }, error) && error);
 }
 
 /// Destroying a manager waits for its running validator, which may use local variables until then.

@@ -1,4 +1,4 @@
-/* A manager's update and write, while another program saves. */
+/* A manager's update, while another program saves. */
 #include "configuring.h"
 
 /* The other program, and the document that it has still to save. */
@@ -23,24 +23,7 @@ static bool min_is_below_max(void *user_data, const char *json, char *why, size_
     return min < max;
 }
 
-static void raise_min(void *user_data, const char *json, gocore_etcd_config_draft *draft)
-{
-    CHECK(user_data == NULL && json != NULL);
-    gocore_etcd_config_draft_set(draft, RAISED);
-}
-
-static gocore_etcd_status by_update(gocore_etcd_config_manager *manager, gocore_etcd_error **error)
-{
-    return gocore_etcd_config_manager_update(manager, raise_min, NULL, 0, error);
-}
-
-static gocore_etcd_status by_write(gocore_etcd_config_manager *manager, gocore_etcd_error **error)
-{
-    return gocore_etcd_config_manager_write(manager, RAISED, 0, error);
-}
-
-static void test_overtaken(gocore_etcd_client *client,
-                           gocore_etcd_status (*change)(gocore_etcd_config_manager *, gocore_etcd_error **))
+static void test_overtaken(gocore_etcd_client *client)
 {
     gocore_etcd_config_manager_settings settings = GOCORE_ETCD_CONFIG_MANAGER_SETTINGS_INIT;
     gocore_etcd_config_source *source = open_source(client, "pool");
@@ -57,14 +40,14 @@ static void test_overtaken(gocore_etcd_client *client,
     save(rival.source, settings.defaults);
     EXPECT(OK, gocore_etcd_config_manager_read(manager, 0, &err));
     rival.pending = "{\"max\":4,\"min\":1}";
-    EXPECT(INVALID_ARGUMENT, change(manager, &err));
+    EXPECT(INVALID_ARGUMENT, update_to(manager, RAISED, &err));
     check_document(rival.source, "{\"max\":4,\"min\":1}");
 
     /* Both are stored, and both are active. */
     save(rival.source, settings.defaults);
     EXPECT(OK, gocore_etcd_config_manager_read(manager, 0, &err));
     rival.pending = "{\"max\":7,\"min\":1}";
-    EXPECT(OK, change(manager, &err));
+    EXPECT(OK, update_to(manager, RAISED, &err));
     check_document(rival.source, "{\"max\":7,\"min\":5}");
     active = gocore_etcd_config_manager_get(manager);
     check_document(rival.source, active);
@@ -93,27 +76,27 @@ static void test_unknown_values(gocore_etcd_client *client, int strict)
     save(source, SECTION);
     EXPECT(OK, gocore_etcd_config_manager_read(manager, 0, &err));
     if (strict) {
-        EXPECT(OK, gocore_etcd_config_manager_write(manager, WRITTEN, 0, &err));
+        EXPECT(OK, update_to(manager, WRITTEN, &err));
         check_document(source, "{\"hosts\":[{\"id\":1}],\"mailer\":{\"relay\":\"a\"},\"port\":2}");
     } else {
-        EXPECT(INVALID_ARGUMENT, gocore_etcd_config_manager_write(manager, WRITTEN, 0, &err));
+        EXPECT(INVALID_ARGUMENT, update_to(manager, WRITTEN, &err));
         check_document(source, SECTION);
     }
 
     save(source, ITEM);
     EXPECT(OK, gocore_etcd_config_manager_read(manager, 0, &err));
     if (strict) {
-        EXPECT(OK, gocore_etcd_config_manager_write(manager, WRITTEN, 0, &err));
+        EXPECT(OK, update_to(manager, WRITTEN, &err));
         check_document(source, "{\"hosts\":[{\"id\":1,\"weight\":5}],\"port\":2}");
     } else {
-        EXPECT(INVALID_ARGUMENT, gocore_etcd_config_manager_write(manager, WRITTEN, 0, &err));
+        EXPECT(INVALID_ARGUMENT, update_to(manager, WRITTEN, &err));
         check_document(source, ITEM);
     }
 
     /* A map whose default is empty has a field for each entry. */
     save(source, "{\"hosts\":[{\"id\":1}],\"port\":1,\"users\":{\"ann\":1}}");
     EXPECT(OK, gocore_etcd_config_manager_read(manager, 0, &err));
-    EXPECT(OK, gocore_etcd_config_manager_write(manager, WRITTEN, 0, &err));
+    EXPECT(OK, update_to(manager, WRITTEN, &err));
     check_document(source, WRITTEN);
 
     gocore_etcd_config_manager_free(manager);
@@ -125,8 +108,7 @@ int main(int argc, char **argv)
     gocore_etcd_client *client;
     CHECK(argc > 1);
     client = connect_to(argv);
-    test_overtaken(client, by_update);
-    test_overtaken(client, by_write);
+    test_overtaken(client);
     test_unknown_values(client, 0);
     test_unknown_values(client, 1);
     close_and_free(client);

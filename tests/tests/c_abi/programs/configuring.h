@@ -41,6 +41,19 @@ static inline int64_t check_document(gocore_etcd_config_source *source, const ch
     return revision;
 }
 
+static inline void set_draft(void *result, const char *json, gocore_etcd_config_draft *draft)
+{
+    CHECK(json != NULL);
+    gocore_etcd_config_draft_set(draft, *(const char **)result);
+}
+
+/* An update whose function returns this document. */
+static inline gocore_etcd_status update_to(gocore_etcd_config_manager *manager, const char *json,
+                                           gocore_etcd_error **error)
+{
+    return gocore_etcd_config_manager_update(manager, set_draft, &json, 0, error);
+}
+
 /* Creates a temporary directory and returns its path. */
 static inline const char *fresh_directory(char path[200])
 {

@@ -12,14 +12,13 @@
 #define LATER "{\"a\":9,\"b\":9}"
 #define LONG_TIMEOUT_MS 120000
 
-enum function { READ, WRITE, UPDATE, SET, UNSET, START_WATCH, FUNCTIONS };
+enum function { READ, UPDATE, SET, UNSET, START_WATCH, FUNCTIONS };
 
 /* The stored and the active document after a successful call. */
 static const struct row {
     const char *name, *stored, *active;
 } table[FUNCTIONS] = {
     [READ] = {"read", STORED, STORED},
-    [WRITE] = {"write", WRITTEN, WRITTEN},
     [UPDATE] = {"update", WRITTEN, WRITTEN},
     [SET] = {"set", WRITTEN, WRITTEN},
     [UNSET] = {"unset", "{\"b\":1}", "{\"a\":0,\"b\":1}"},
@@ -67,9 +66,6 @@ static gocore_etcd_status call(struct attempt *it, gocore_etcd_error **err)
     case READ:
         return it->is_async ? gocore_etcd_config_manager_read_async(it->manager, ASYNC)
                             : gocore_etcd_config_manager_read(it->manager, BLOCKING);
-    case WRITE:
-        return it->is_async ? gocore_etcd_config_manager_write_async(it->manager, WRITTEN, ASYNC)
-                            : gocore_etcd_config_manager_write(it->manager, WRITTEN, BLOCKING);
     case UPDATE:
         return it->is_async ? gocore_etcd_config_manager_update_async(it->manager, change, ASYNC)
                             : gocore_etcd_config_manager_update(it->manager, change, NULL, BLOCKING);

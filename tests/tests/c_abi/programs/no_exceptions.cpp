@@ -75,7 +75,7 @@ int main(int, char **argv)
     settings.validate = [](std::string_view json) { return json == "{\"a\":2}" ? "2" : ""; };
     auto manager = etcd::ConfigManager::create(settings, error);
     CHECK(manager && manager->read({}, error) && manager->get(error) == "{\"a\":1}" && !error);
-    CHECK(!manager->write("{\"a\":2}", {}, error) && error.status() == GOCORE_ETCD_STATUS_INVALID_ARGUMENT);
+    CHECK(!manager->set("a", 2, error) && error.status() == GOCORE_ETCD_STATUS_INVALID_ARGUMENT);
     CHECK(client->close({}, error) && !error);
     return 0;
 }

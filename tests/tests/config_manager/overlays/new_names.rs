@@ -117,29 +117,28 @@ where
 }
 
 #[tokio::test]
-async fn a_map_that_would_be_moved_is_refused_where_no_type_decides() {
+async fn a_map_keeps_its_name_where_no_type_decides() {
     #[derive(Clone, Default, Deserialize, Serialize)]
     struct Logging {
         all: Value,
     }
-    for (lower, upper, path) in [
-        ("all: {django: {level: 1}}", "all: {django.request: {level: 2}}", r"all.django\.request: "),
-        ("all: {django: {level: 1}}", "all: {django.db.backends: {}}", r"all.django\.db\.backends: "),
-        ("all: {a: {b: {level: 1}}}", "all: {a.b.c: {level: 2}}", r"all.a\.b\.c: "),
-        ("all: {blog.internal: {port: 1}}", "all: {blog: {port: 2}}", "all.blog: "),
+    for (lower, upper) in [
+        ("django: {level: 1}", "django.request: {level: 2}"),
+        ("django: {level: 1}", "django.db.backends: {}"),
+        ("a: {b: {level: 1}}", "a.b.c: {level: 2}"),
+        ("blog.internal: {port: 1}", "blog: {port: 2}"),
     ] {
-        let directory = Directory::with(upper);
-        let overlay = || FileSource::new(directory.path(), "app").expect("a source");
-        for why in [refusal(json!({}), lower, overlay()).await, refusal(Logging::default(), lower, overlay()).await] {
-            assert!(why.contains(path) && why.contains("with the value {}"), "{why}");
-        }
+        let row = [lower, upper, &format!("{lower}, {upper}")].map(|entries| format!("all: {{{entries}}}"));
+        let rows = [row.each_ref().map(String::as_str)];
+        assert_merged(json!({}), &rows).await;
+        assert_merged(Logging::default(), &rows).await;
     }
     // The field shows that this is a path.
     assert_merged(Logging::default(), &[["all: {a: 1}", "all.db: {b: 2}", "all: {a: 1, db: {b: 2}}"]]).await;
 }
 
 #[tokio::test]
-async fn maps_that_reach_a_lower_name_or_keep_their_own_are_not_refused() {
+async fn a_map_reaches_the_lower_value_with_its_path() {
     let rows = [
         ["{a: {x: 1}, a.b: {}}", "a.b: {x: 2}", "{a: {x: 1}, a.b: {x: 2}}"],
         ["db: {pool: {size: 1}}", "db.pool: {idle: 2}", "db: {pool: {size: 1, idle: 2}}"],
@@ -153,18 +152,18 @@ async fn maps_that_reach_a_lower_name_or_keep_their_own_are_not_refused() {
 }
 
 #[tokio::test]
-async fn in_etcd_only_a_map_with_an_exact_name_is_refused_as_moved() {
+async fn a_map_in_etcd_keeps_its_exact_name() {
     let server = Server::plain().await;
     let client = client_of(&server).await;
     let overlay = || client.config_source("app").expect("a source");
     let save = async |yaml| overlay().save(&Document::from_yaml(yaml).expect("YAML")).await.expect("save");
     save("a.b: {x: 2}").await;
-    assert!(refusal(json!({}), "a: {x: 1}", overlay()).await.contains(r"a\.b: "));
+    assert_eq!(read(json!({}), "a: {x: 1}", overlay()).await, json!({"a": {"x": 1}, "a.b": {"x": 2}}));
     // What `unset` leaves of it.
     save("a.b: {}").await;
     assert_eq!(read(json!({}), "a: {x: 1}", overlay()).await["a"]["x"], 1);
     save("a: {x: 2}").await;
-    assert_eq!(read(json!({}), "a.b: {x: 1}", overlay()).await, json!({"a.b": {"x": 1}, "a.x": 2}));
+    assert_eq!(read(json!({}), "a.b: {x: 1}", overlay()).await, json!({"a": {"x": 2}, "a.b": {"x": 1}}));
 }
 
 #[tokio::test]

@@ -89,6 +89,49 @@ fn a_value_reaches_the_lower_one_with_its_path_beside_a_shorter_name() {
     assert_eq!(merged.to_plain_map(), map("{my_db: x, my_db.max_conns: 1}"));
 }
 
+/// For a program without a type.
+#[track_caller]
+fn assert_merged_on_defaults(defaults: &str, upper: &str, expected: &str) {
+    for is_from_etcd in [false, true] {
+        let layers = [&raw(defaults), &RawMap { is_from_etcd, ..raw(upper) }];
+        assert_eq!(super::merge(layers, &Names::new(map(defaults), None)).to_plain_map(), map(expected), "{upper}");
+    }
+}
+
+#[test]
+fn a_map_keeps_its_name_beside_a_shorter_or_a_longer_one() {
+    for (defaults, upper, expected) in [
+        ("{shop: {level: 1}}", "{shop.pay: {level: 2}}", "{shop: {level: 1}, shop.pay: {level: 2}}"),
+        ("{web.access: {level: 1}}", "{web: {level: 2}}", "{web: {level: 2}, web.access: {level: 1}}"),
+        ("{a.b: {level: 1}}", "{a: {level: 2, b: {level: 3}}}", "{a: {level: 2}, a.b: {level: 3}}"),
+        // These are paths.
+        ("{db: {pool: {size: 1}}}", "{db.pool: {size: 2}}", "{db: {pool: {size: 2}}}"),
+        ("{db: {port: 1}}", "{db.size: 2}", "{db: {port: 1, size: 2}}"),
+        ("{a.com: {port: 1}}", "{a: {org: {port: 2}}}", "{a.com: {port: 1}, a.org: {port: 2}}"),
+    ] {
+        assert_merged_on_defaults(defaults, upper, expected);
+    }
+}
+
+#[test]
+fn the_spellings_of_a_section_in_one_layer_are_one_section() {
+    let defaults = "{my_db: {url: 0, max_size: 0}}";
+    for (upper, expected) in [
+        ("{mydb: {url: 1}, my_db: {max_size: 2}}", "{my_db: {url: 1, max_size: 2}}"),
+        ("{my-db.url: 1, my_db: {maxsize: 2}}", "{my_db: {url: 1, max_size: 2}}"),
+        ("{mydb: {url: 1, maxsize: 1}, my_db: {max_size: 2}}", "{my_db: {url: 1, max_size: 2}}"),
+        ("{my-db: {url: 1}, mydb: {url: 2}}", "{my_db: {url: 1, max_size: 0}}"),
+        ("{my_db: {max-size: 1, maxsize: 2}}", "{my_db: {url: 0, max_size: 1}}"),
+        ("{my_db: {max_size: 1}, my_db.maxsize: 2}", "{my_db: {url: 0, max_size: 1}}"),
+        // The program may read it as a section of its own.
+        ("{my-db: {other: 1}, my_db: {url: 2}}", "{my-db: {other: 1}, my_db: {url: 2, max_size: 0}}"),
+    ] {
+        assert_merged_on_defaults(defaults, upper, expected);
+    }
+    let entries = "{users: {a-b: {x: 1}, a_b: {z: 2}}}";
+    assert_merged_on_defaults("{users: {}}", entries, entries);
+}
+
 #[test]
 fn another_variant_does_not_have_the_values_of_the_default_one() {
     let mut defaults = raw("{store: {kind: disk, path: /data, size: 1}}");

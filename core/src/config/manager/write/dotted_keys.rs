@@ -13,8 +13,8 @@ struct Part {
     keys: Vec<String>,
     /// The names that follow those of the section.
     rest: Path,
-    /// Whether it is a map that the lowest layer lacks. Its key may then be meant as a name of its own, as that of
-    /// `django.request: {level: ERROR}` is beside `django`.
+    /// Whether it is a map that the lowest layer lacks. A type may read it as a path although its key is meant as a
+    /// name of its own, such as `shop.eu: {…}` beside `shop`.
     is_ambiguous: bool,
 }
 

@@ -107,16 +107,14 @@ fn a_prefix_may_end_with_an_underscore_or_be_empty() {
 }
 
 #[test]
-fn the_variable_is_named_whose_value_is_refused() {
+fn the_variable_of_a_value_is_found_by_its_path() {
     let look_up = |name: &str| ["APP_LIMIT", "APP_SERVER_MAX_CONN"].contains(&name).then(|| "x".into());
     let found =
         super::read("app", &Field::of_defaults(&map("{limit: null, server: {max_conn: null, other: null}}")), &look_up)
             .unwrap();
-    assert_eq!(found.variables_named_in("limit: expected int, found str"), ["APP_LIMIT"]);
-    assert_eq!(found.variables_named_in("limit.int: Input should be a valid integer; x: y"), ["APP_LIMIT"]);
-    assert_eq!(found.variables_named_in("server.maxConn: must not be 0"), ["APP_SERVER_MAX_CONN"]);
-    assert_eq!(found.variables_named_in("other: is missing"), [""; 0]);
-    assert_eq!(found.variables_named_in("limit"), [""; 0]);
+    let variable = |path: &str| variable_at(&found.variables, &Vec::from_iter(path.split('.').map(str::to_owned)));
+    assert_eq!(["limit", "limit.int"].map(variable), [Some("APP_LIMIT"); 2]);
+    assert_eq!(["server.maxConn", "other"].map(variable), [Some("APP_SERVER_MAX_CONN"), None]);
 }
 
 #[test]
