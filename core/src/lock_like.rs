@@ -10,7 +10,7 @@ use crate::base::loss_reason::LossReason;
 use crate::election::Leadership;
 use crate::lease::Lease;
 use crate::lock::Lock;
-use crate::protocol::kv_client::PutOptions;
+use crate::protocol::kv_client::{Guard, PutOptions};
 
 /// Something that is held until it is released or lost: a lock, a leadership or a lease.
 pub trait Losable: Send + Sync + 'static {
@@ -28,6 +28,8 @@ pub trait LockLike: Losable {
     fn key(&self) -> &str;
     /// The fencing token. See [`Lock::token`].
     fn token(&self) -> i64;
+    /// See [`Lock::guard`].
+    fn guard(&self) -> Guard;
     /// See [`Lock::is_held`].
     fn is_held(&self) -> bool;
     /// See [`Lock::remaining`].
@@ -60,6 +62,9 @@ macro_rules! lock_like {
             }
             fn token(&self) -> i64 {
                 self.token()
+            }
+            fn guard(&self) -> Guard {
+                self.guard()
             }
             fn is_held(&self) -> bool {
                 self.$is_held()

@@ -111,8 +111,8 @@ public:
         return detail::put(key, value, options,
                            [&](auto... args) { gocore_etcd_kv_put(client_, args..., detail::ErrorOut(error)); });
     }
-    /// As put, without blocking; see get_async. The handler is `handler(int64_t revision, Error)`. Writes that are in
-    /// flight at the same time may be applied in any order.
+    /// As put, without blocking; see get_async. The handler is `handler(int64_t revision, Error)`. The writes of one
+    /// key keep the order of their calls. See "Order of writes" in docs/c-and-cpp.md.
     template <typename Handler>
     bool put_async(std::string_view key, std::string_view value, const PutOptions &options, Handler &&handler,
                    Error &error) const noexcept

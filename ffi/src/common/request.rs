@@ -14,7 +14,7 @@ use crate::common::client_shared::ClientShared;
 pub(crate) type Request<T> = Pin<Box<dyn Future<Output = Result<T>> + Send>>;
 
 /// For calls whose result the callback receives unchanged.
-pub(crate) type NoConversion<T> = fn(T, Arc<ClientShared>) -> T;
+pub(crate) type NoConversion<T, O = ClientShared> = fn(T, Arc<O>) -> T;
 
 /// A request for a call that does not block. The request has its own timeout, and its errors name the key.
 pub(crate) fn async_call<T>(
@@ -28,11 +28,11 @@ pub(crate) fn async_call<T>(
     Ok(AsyncCall::of_request(client, work))
 }
 
-impl<T> AsyncCall<ClientShared, Request<T>, NoConversion<T>> {
+impl<O, T> AsyncCall<O, Request<T>, NoConversion<T, O>> {
     /// As [`async_call`], but the request itself reports that the client is closed.
-    pub(crate) fn of_request(client: Arc<ClientShared>, work: Request<T>) -> Self {
+    pub(crate) fn of_request(owner: Arc<O>, work: Request<T>) -> Self {
         Self {
-            owner: client,
+            owner,
             timeout_and_cancel: (Timeout::Never, CancelToken::new()),
             key: String::new(),
             writes: false,

@@ -22,6 +22,7 @@ use crate::common::executor::subscriber::Subscriber;
 use crate::common::lock_like::gocore_etcd_leadership;
 use crate::common::out::{self, Out};
 use crate::common::releasable;
+use crate::common::request::Request;
 use crate::common::subscription::{gocore_etcd_done_callback, gocore_etcd_user_free};
 use crate::election::{Candidate, gocore_etcd_election_options};
 
@@ -220,8 +221,16 @@ pub extern "C" fn gocore_etcd_candidacy_leadership(
     })
 }
 
+fn resign(op: &'static str, candidacy: &Arc<CandidacyShared>, timeout_ms: i64) -> Result<Request<()>> {
+    let owner = candidacy.candidacy.leadership().map(|leadership| leadership.guard());
+    let shared = candidacy.clone();
+    releasable::after_guarded_writes(op, &candidacy.client, owner, timeout_ms, async move {
+        shared.candidacy.resign().await
+    })
+}
+
 /// Ends the candidacy: releases the leadership, or leaves the queue in the background. It no longer leads as soon as
-/// the call begins. Idempotent. The handle must still be freed.
+/// the call begins, or else when its writes in flight have ended. Idempotent. The handle must still be freed.
 ///
 /// `timeout_ms`: at most the client's request timeout, which 0 selects.
 ///
@@ -237,8 +246,7 @@ pub extern "C" fn gocore_etcd_candidacy_resign(
     let op = "candidacy.resign";
     ffi_call(op, err, || {
         let candidacy = handle(op, "candidacy", candidacy)?;
-        let shared = candidacy.clone();
-        let resigned = async move { shared.candidacy.resign().await };
+        let resigned = resign(op, &candidacy, timeout_ms)?;
         releasable::blocking_write(op, &candidacy.client, &candidacy.key, timeout_ms, resigned)
     })
 }
@@ -259,8 +267,8 @@ pub extern "C" fn gocore_etcd_candidacy_resign_async(
 ) -> gocore_etcd_status {
     ffi_call_async("candidacy.resign_async", callback, (user_data, user_free), err, |op| {
         let candidacy = handle(op, "candidacy", candidacy)?;
-        let (shared, timeout) = (candidacy.clone(), parse_timeout(op, timeout_ms)?);
-        let work = async move { shared.candidacy.resign().await };
+        let timeout = parse_timeout(op, timeout_ms)?;
+        let work = resign(op, &candidacy, timeout_ms)?;
         Ok(releasable::async_write(op, &candidacy.client, &candidacy.key, timeout, work))
     })
 }

@@ -103,9 +103,8 @@ pub extern "C" fn gocore_etcd_kv_list_async(
 
 /// As gocore_etcd_kv_put, with a callback that frees its error. See CALLS WITH A CALLBACK.
 ///
-/// After an error, gocore_etcd_error_maybe_applied says whether the key may have been written nevertheless. Writes that
-/// are in flight at the same time may be applied in any order. If the order matters, start the next write in the
-/// callback of the previous one.
+/// After an error, gocore_etcd_error_maybe_applied says whether the key may have been written nevertheless. The writes
+/// of one key keep the order of their calls: see ORDER OF WRITES.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_kv_put_async(
     client: *mut gocore_etcd_client,
@@ -124,13 +123,11 @@ pub extern "C" fn gocore_etcd_kv_put_async(
         let client = handle(op, "client", client)?;
         let put = Put::read(op, (key, key_len), (value, value_len), options, timeout_ms)?;
         let request = kv::put(op, &client, put);
-        async_call(op, client, request)
+        async_call(op, client, request.queued())
     })
 }
 
 /// As gocore_etcd_kv_delete, with a callback that frees its error. See CALLS WITH A CALLBACK.
-///
-/// Writes in flight may be applied in any order: see gocore_etcd_kv_put_async.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_kv_delete_async(
     client: *mut gocore_etcd_client,
@@ -146,13 +143,11 @@ pub extern "C" fn gocore_etcd_kv_delete_async(
     ffi_call_async("kv.delete_async", callback, (user_data, user_free), err, |op| {
         let client = handle(op, "client", client)?;
         let request = kv::delete(op, &client, (key, key_len), options, timeout_ms)?;
-        async_call(op, client, request)
+        async_call(op, client, request.queued())
     })
 }
 
 /// As gocore_etcd_kv_txn, with a callback that frees its result and error. See CALLS WITH A CALLBACK.
-///
-/// Writes in flight may be applied in any order: see gocore_etcd_kv_put_async.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_kv_txn_async(
     client: *mut gocore_etcd_client,
@@ -166,6 +161,6 @@ pub extern "C" fn gocore_etcd_kv_txn_async(
     ffi_call_async("kv.txn_async", callback, (user_data, user_free), err, |op| {
         let client = handle(op, "client", client)?;
         let request = txn::prepare_commit(op, &client, txn, timeout_ms)?;
-        async_call(op, client, request)
+        async_call(op, client, request.queued())
     })
 }

@@ -58,7 +58,7 @@ fn publish(
         how = how.exclusive(flag(op, "options.exclusive", given.exclusive)?);
         how = how.background(flag(op, "options.background", given.background)?);
     }
-    let kv = kv_with_timeout(client, parse_timeout(op, timeout_ms)?);
+    let kv = kv_with_timeout(client.client.kv(), parse_timeout(op, timeout_ms)?);
     Ok(Box::pin(kv.prepare_publish(key, value, ttl, how)?))
 }
 

@@ -43,9 +43,8 @@ pub extern "C" fn gocore_etcd_leases_grant_with_id(
     })
 }
 
-/// As gocore_etcd_leases_grant_with_id, with a callback that frees its error. See CALLS WITH A CALLBACK.
-///
-/// Writes in flight may be applied in any order: see gocore_etcd_kv_put_async.
+/// As gocore_etcd_leases_grant_with_id, with a callback that frees its error. See CALLS WITH A CALLBACK. Writes do not
+/// wait for the grant, so use the lease only once the callback has run.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_leases_grant_with_id_async(
     client: *mut gocore_etcd_client,

@@ -183,6 +183,7 @@ pub(crate) fn memory_checked_programs() -> Vec<&'static str> {
             "config_manager.cpp",
             "settings.cpp",
             "owner_async.cpp",
+            "write_order.cpp",
             "received.cpp",
             "failed_registration.cpp",
             "no_exceptions.cpp",
@@ -288,6 +289,35 @@ async fn an_owner_writes_without_blocking_with_the_guards_and_errors_of_the_bloc
     program.expect("timed out", TIMEOUT).await;
     server.thaw();
     assert!(program.wait(TIMEOUT).await.success(), "{}", program.last_lines());
+}
+
+#[tokio::test]
+async fn the_writes_of_one_key_and_the_release_of_their_owner_keep_the_order_of_their_calls() {
+    run_cplusplus_program("write_order.cpp").await;
+}
+
+#[tokio::test]
+async fn a_queue_of_writes_may_outlast_the_request_timeout_and_other_keys_wait_for_none() {
+    const TIMEOUT: Duration = Duration::from_secs(120);
+    needs!(Cplusplus);
+    let server = Server::plain().await;
+    for fault in ["slow", "held"] {
+        let proxy = Proxy::start(server.address());
+        let arguments = [server.endpoint(), proxy.endpoint(), fault.to_owned()];
+        let mut program = Agent::spawn(compile("write_order.cpp"), arguments);
+        program.expect("connected", TIMEOUT).await;
+        match fault {
+            "slow" => proxy.delay(Duration::from_millis(200)),
+            _ => proxy.hold_responses(),
+        }
+        program.send(&json!({})).expect("it runs");
+        if fault == "held" {
+            program.expect("applied", TIMEOUT).await;
+            proxy.end_fault();
+            program.send(&json!({})).expect("it runs");
+        }
+        assert!(program.wait(TIMEOUT).await.success(), "{fault}: {}", program.last_lines());
+    }
 }
 
 #[tokio::test]

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use gocore_etcd_core::bridge::{Timeout, new_error};
+use gocore_etcd_core::bridge::{Span, Timeout, new_error};
 use gocore_etcd_core::config::engine::CustomSource;
 use gocore_etcd_core::{Document, ErrorKind, EtcdSource, FileSource, Result, Source};
 
@@ -12,10 +12,13 @@ use crate::common::background::Background;
 use crate::common::entry_point::ffi_call_without_status;
 use crate::common::executor::subscriber::Subscriber;
 use crate::common::out;
+use crate::common::write_order::{Write, WriteOrder};
 
 pub(crate) struct SourceShared {
     pub(crate) location: Location,
     pub(crate) background: Arc<Background>,
+    /// That of its client, if it is in etcd.
+    pub(crate) writes: WriteOrder,
     pub(crate) is_optional: AtomicBool,
 }
 
@@ -83,6 +86,17 @@ impl SourceShared {
             Location::File(source) => Box::new(source.clone().optional(is_optional)),
             Location::Custom(source, _) => Box::new(source.clone().optional(is_optional)),
         }
+    }
+
+    /// Prepares a write. All writes of a source count as writes of one key. `send` gets what is left of `timeout`.
+    pub(crate) fn write<T, F: Future<Output = Result<T>> + Send + 'static>(
+        self: &Arc<Self>,
+        op: &'static str,
+        timeout: Timeout,
+        send: impl FnOnce(Arc<Self>, Timeout) -> F + Send + 'static,
+    ) -> Write<T> {
+        let source = self.clone();
+        self.writes.write(op, Span::of_key(self.source().name()), timeout, move |left| send(source, left))
     }
 
     /// Loads the document, blocking the calling thread.

@@ -75,14 +75,15 @@ static void test_frozen_etcd(const etcd::Client &client)
     std::fflush(stdout);
     CHECK(std::getchar() != EOF);
 
-    Outcome lock_put{client}, leader_put{client}, proclaimed{client}, read{client};
-    lock.put_async("/frozen", "", {0, 2s}, std::ref(lock_put));
-    leadership.put_async("/frozen", "", {0, 2s}, std::ref(leader_put));
+    Outcome lock_put{client}, leader_put{client}, proclaimed{client}, queued{client}, read{client};
+    lock.put_async("/frozen/lock", "", {0, 2s}, std::ref(lock_put));
+    lock.put_async("/frozen/lock", "", {0, 1ms}, std::ref(queued));
+    leadership.put_async("/frozen/leadership", "", {0, 2s}, std::ref(leader_put));
     leadership.proclaim_async("new", 2s, std::ref(proclaimed));
     client.leader_async("frozen", 2s, std::ref(read));
-    for (Outcome *each : {&lock_put, &leader_put, &proclaimed, &read}) {
+    for (Outcome *each : {&lock_put, &queued, &leader_put, &proclaimed, &read}) {
         CHECK(each->wait() == GOCORE_ETCD_STATUS_DEADLINE_EXCEEDED || each->wait() == GOCORE_ETCD_STATUS_UNAVAILABLE);
-        CHECK(each->error->maybe_applied() == (each != &read));
+        CHECK(each->error->maybe_applied() == (each != &read && each != &queued));
     }
     std::puts(R"({"event": "timed out"})");
     std::fflush(stdout);

@@ -1,0 +1,217 @@
+// The writes of one key keep the order of their calls, and other keys stay concurrent. `write_order ENDPOINT` tests the
+// order. With `PROXY slow` or `PROXY held` after that, the test delays or holds back etcd's responses.
+#include "check.hpp"
+
+#include <future>
+
+/// Without the order, a third of the rounds or more go wrong.
+constexpr int rounds = 20;
+
+/// Counts calls in flight, all of which must succeed.
+struct Calls {
+    const etcd::Client &client;
+    int open = 0;
+
+    auto next()
+    {
+        ++open;
+        return [this](const auto &...results) {
+            const etcd::Error &error = std::get<sizeof...(results) - 1>(std::tie(results...));
+            if (error)
+                std::fprintf(stderr, "%s\n", error.what());
+            CHECK(!error);
+            --open;
+        };
+    }
+    void wait()
+    {
+        while (open > 0)
+            CHECK(client.dispatch(0, 60s) > 0);
+    }
+};
+
+static std::string value_of(const etcd::Client &client, const std::string &key)
+{
+    const auto entry = client.kv().get(key);
+    return entry ? entry->value : "missing";
+}
+
+static etcd::Txn put_in_txn(const std::string &key, const std::string &value)
+{
+    return etcd::Txn().then(etcd::Op::put(key, value));
+}
+
+static void test_every_kind_of_write(const etcd::Client &client)
+{
+    const auto kv = client.kv();
+    const auto lock = client.lock("kinds");
+    for (int round = 0; round < rounds; ++round) {
+        Calls calls{client};
+        kv.put_async("/kinds/a", "1", {}, calls.next());
+        kv.remove_async(etcd::Range::prefix("/kinds/"), {}, calls.next());
+        kv.put_if_absent_async("/kinds/a", "2", {}, calls.next());
+        const auto if_it_is_2 = etcd::Compare::value("/kinds/a", etcd::Cmp::equal, "2");
+        kv.commit_async(put_in_txn("/kinds/b", "1").when(if_it_is_2), {}, calls.next());
+        lock.put_async("/kinds/b", "2", {}, calls.next());
+        kv.remove_with_prev_async("/kinds/b", {}, calls.next());
+        kv.put_with_prev_async("/kinds/b", "3", {}, calls.next());
+        const auto last = kv.put_with_prev("/kinds/b", "4");
+        CHECK(last.prev_kv && last.prev_kv->value == "3" && last.prev_kv->version == 1);
+        calls.wait();
+        CHECK(value_of(client, "/kinds/a") == "2" && value_of(client, "/kinds/b") == "4");
+    }
+}
+
+/// The second write is not even sent when the release is called.
+template <typename Owner> static void write_twice(Calls &calls, const Owner &owner)
+{
+    owner.put_async("/guarded", "first", {}, calls.next());
+    calls.client.kv().commit_async(put_in_txn("/guarded", "second").guarded_by(owner), {}, calls.next());
+}
+
+static void test_a_release_follows_the_guarded_writes(const etcd::Client &client)
+{
+    Calls calls{client};
+    const auto lock = client.lock("async");
+    write_twice(calls, lock);
+    lock.unlock_async({}, calls.next());
+
+    const auto leadership = client.campaign("blocking", "me");
+    write_twice(calls, leadership);
+    leadership.resign();
+
+    write_twice(calls, client.lock("destroyed"));
+
+    const auto late = client.lock("late", {1h});
+    write_twice(calls, late);
+    etcd::Error ignored;
+    late.unlock(-1s, ignored);
+
+    etcd::OnceOptions hourly;
+    hourly.every = 1h;
+    const auto run = client.once("job", hourly);
+    write_twice(calls, run->lock());
+    run->finish_async({}, calls.next());
+    run->fail_async("the first result counts", {}, calls.next());
+
+    const auto candidacy = client.candidacy("candidacy", "me", {}, [](const auto &, const auto &) {});
+    while (!candidacy.is_leader())
+        client.dispatch(0, 60s);
+    write_twice(calls, *candidacy.leadership());
+    candidacy.resign_async({}, calls.next());
+
+    calls.wait();
+    CHECK(!lock.is_held() && !leadership.is_leader() && !candidacy.is_leader());
+    CHECK(client.jobs().at(0).state == etcd::JobState::succeeded);
+    for (const char *name : {"destroyed", "late"})
+        CHECK(client.lock(name, {30s, 60s}).is_held());
+}
+
+static void test_sources_and_managers(const etcd::Client &client)
+{
+    const auto source = client.config_source("ordered");
+    etcd::ConfigManagerSettings settings;
+    settings.source = &source;
+    settings.validate = [](std::string_view) { return std::string(); };
+    const auto manager = etcd::ConfigManager::create(settings);
+    Calls calls{client};
+    for (int n = 1; n <= rounds; ++n)
+        source.save_async(R"({"n": )" + std::to_string(n) + "}", {}, calls.next());
+    // Another handle of the same source.
+    const int64_t revision = client.config_source("ordered").save(R"({"n": 0})");
+    calls.wait();
+    CHECK(source.load().revision == revision);
+
+    manager.read();
+    for (int n = 1; n <= rounds; ++n) {
+        manager.set_async("n", n, {}, calls.next());
+        const auto check = [n](std::string_view json) {
+            CHECK(json == R"({"n":)" + std::to_string(n) + "}");
+            return std::string();
+        };
+        manager.update_async(check, {}, calls.next());
+    }
+    calls.wait();
+    // It must not wait for a validator that only this thread can dispatch.
+    manager.unset_async("n", {}, calls.next());
+    manager.set("other", 1);
+    calls.wait();
+}
+
+/// Its saves wait until the gate opens.
+struct GatedSource : etcd::CustomSource {
+    std::promise<void> gate;
+    std::shared_future<void> opened = gate.get_future();
+    Recorder<std::string> saved;
+
+    std::string load(etcd::Error &) override { return "{}"; }
+    void save(std::string_view json, etcd::Error &) override { opened.wait(), saved.add(std::string(json)); }
+};
+
+static void test_a_write_that_times_out_while_it_waits_is_not_sent()
+{
+    const auto gated = std::make_shared<GatedSource>();
+    const auto source = etcd::ConfigSource::custom(gated);
+    source.save_async(R"({"n":1})", {}, [](auto, auto) {});
+    etcd::ConfigSaveOptions brief;
+    brief.timeout = 50ms;
+    etcd::Error error;
+    source.save(R"({"n":2})", brief, error);
+    CHECK(error.status() == GOCORE_ETCD_STATUS_DEADLINE_EXCEEDED && !error.maybe_applied());
+    gated->gate.set_value();
+    source.save(R"({"n":3})");
+    CHECK(gated->saved.nth(0) == R"({"n":1})" && gated->saved.nth(1) == R"({"n":3})");
+}
+
+static void meet_the_test(const char *event)
+{
+    std::printf("{\"event\": \"%s\"}\n", event);
+    std::fflush(stdout);
+    char line[64];
+    CHECK(std::fgets(line, sizeof line, stdin) != nullptr);
+}
+
+/// Each write takes at least 200 ms, so the queue outlasts the request timeout.
+static void test_a_long_queue_is_no_error(const etcd::Client &client)
+{
+    meet_the_test("connected");
+    Calls calls{client};
+    for (int n = 0; n < 30; ++n)
+        client.kv().put_async("/progress", std::to_string(n), {}, calls.next());
+    calls.wait();
+}
+
+/// No response arrives, so a write reaches etcd only if it waits for no other.
+static void test_other_keys_are_concurrent(const etcd::Client &client, const etcd::Client &direct)
+{
+    const auto lock = client.lock("held", {1h});
+    meet_the_test("connected");
+    const auto ignore = [](auto, auto) {};
+    const auto if_missing = etcd::Compare::absent("/held/condition");
+    client.kv().put_async("/held/0", "", {0, etcd::wait_forever}, ignore);
+    lock.put_async("/held/1", "", {0, etcd::wait_forever}, ignore);
+    for (const char *key : {"/held/2", "/held/3"})
+        client.kv().commit_async(put_in_txn(key, "").when(if_missing).guarded_by(lock), etcd::wait_forever, ignore);
+    direct.kv().view(etcd::Range::prefix("/held/")).wait_synced(4, 60s);
+    meet_the_test("applied");
+}
+
+int main(int argc, char **argv)
+{
+    auto config = config_of(argv);
+    config.dispatch = true;
+    const auto client = etcd::Client::connect(config);
+    if (argc == 2) {
+        test_every_kind_of_write(client);
+        test_a_release_follows_the_guarded_writes(client);
+        test_sources_and_managers(client);
+        test_a_write_that_times_out_while_it_waits_is_not_sent();
+        return 0;
+    }
+    config.endpoints = {argv[2]};
+    config.request_timeout = 5s;
+    if (argv[3] == std::string("slow"))
+        test_a_long_queue_is_no_error(etcd::Client::connect(config));
+    else
+        test_other_keys_are_concurrent(etcd::Client::connect(config), client);
+}
