@@ -109,7 +109,8 @@ public:
         using Data = detail::UserData<Handler>;
         const gocore_etcd_leases_callback callback = [](void *data, gocore_etcd_status, int64_t ttl,
                                                         gocore_etcd_error *err) {
-            detail::run_handler([&] { Data::of(data)(Milliseconds(ttl), Error(err)); });
+            Error problem(err);
+            detail::run_handler([&] { Data::of(data)(Milliseconds(ttl), std::move(problem)); });
         };
         return detail::start_async(std::forward<Handler>(handler), error, callback, [&](auto... args) {
             return gocore_etcd_leases_renew_async(client_, id, timeout.for_request(), args..., detail::ErrorOut(error));

@@ -6,6 +6,8 @@
 #include <string>
 #include <thread>
 
+#include <poll.h>
+
 using Clock = std::chrono::steady_clock;
 
 /// Counts handlers that a client still has to call. They must be called and destroyed on the thread that dispatches.
@@ -23,7 +25,7 @@ struct HandlerCounts {
         }
     };
 
-    /// Returns a handler that must be called and then destroyed.
+    /// Returns a handler that counts its calls and its destruction.
     template <typename... Args> auto handler()
     {
         return [this, held = std::make_unique<DestructionCounter>(*this)](Args...) {
@@ -65,16 +67,16 @@ struct Resources {
     }
 };
 
-/// Checks that the client's destructor has called the pending handlers and destroyed all handlers.
+/// Checks that the client's destructor has destroyed all handlers, and called none.
 static void check_finished(Resources &resources, const HandlerCounts &pending, int called_before)
 {
-    CHECK(pending.called >= called_before + 3 && pending.lost == 0 && pending.freed == 5);
+    CHECK(pending.called == called_before && pending.lost == 0 && pending.freed == 5);
     etcd::Error error;
     const auto never = [](const etcd::Error &) { CHECK(false); };
     CHECK(!resources.lock.unlock_async({}, never, error) && error.status() == GOCORE_ETCD_STATUS_CLOSED);
 }
 
-static void destructor_dispatches_pending_handlers(char **argv)
+static void destructor_discards_pending_handlers(char **argv)
 {
     HandlerCounts pending;
     std::optional<etcd::Client> client = etcd::Client::connect(dispatch_config(argv));
@@ -83,6 +85,21 @@ static void destructor_dispatches_pending_handlers(char **argv)
     resources.start_async_calls(*client, "finish", pending);
     client.reset();
     check_finished(resources, pending, called_before);
+}
+
+static void destructor_does_not_call_the_function_of_an_update(char **argv)
+{
+    std::optional<etcd::Client> client = etcd::Client::connect(dispatch_config(argv));
+    const auto source = client->config_source("finish");
+    etcd::ConfigManagerSettings settings;
+    settings.source = &source;
+    const auto manager = etcd::ConfigManager::create(settings);
+    int calls = 0;
+    manager.update_async([&](std::string_view) { return ++calls, "{}"; }, {}, [&](const etcd::Error &) { ++calls; });
+    pollfd due = {client->dispatch_fd(), POLLIN, 0};
+    CHECK(poll(&due, 1, 60000) == 1);
+    client.reset();
+    CHECK(calls == 0);
 }
 
 /// A client that is destroyed inside a handler cannot wait for that handler. The remaining handlers run on threads of
@@ -108,7 +125,8 @@ template <typename End> long long milliseconds(End &&end)
 
 int main(int, char **argv)
 {
-    destructor_dispatches_pending_handlers(argv);
+    destructor_discards_pending_handlers(argv);
+    destructor_does_not_call_the_function_of_an_update(argv);
     client_is_destroyed_inside_a_handler(argv);
 
     std::optional<etcd::Client> closed = etcd::Client::connect(config_of(argv));

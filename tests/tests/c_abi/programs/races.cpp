@@ -2,7 +2,43 @@
 // second argument there is a race in the program, which it must report.
 #include "check.hpp"
 
+#include <atomic>
 #include <thread>
+
+/// The second thread is already inside its call when the first one writes.
+static void test_a_destructor_releases(const etcd::Client &client)
+{
+    int total = 0;
+    std::optional<etcd::Lock> lock = client.lock("races/destructor");
+    std::thread waiter([&] {
+        const auto next = client.lock("races/destructor");
+        ++total;
+    });
+    while (client.contenders("races/destructor").size() < 2)
+        std::this_thread::sleep_for(1ms);
+    ++total;
+    lock.reset();
+    waiter.join();
+}
+
+/// `stop` reads its captures after the work has seen that it must end. Another thread then destroys them.
+static void test_stopped_work(const etcd::Client &client)
+{
+    Counter started;
+    std::atomic<bool> stopped{false};
+    const auto work = [&](const etcd::Leadership &) {
+        started.add();
+        while (!stopped)
+            std::this_thread::sleep_for(10ms);
+        return etcd::Run::done;
+    };
+    const auto stop = [&stopped, name = std::string("reports")](int64_t) {
+        stopped = true;
+        CHECK(name == "reports");
+    };
+    const auto run = client.run_as_leader("races", "me", {}, work, stop);
+    started.wait_until(1);
+}
 
 int main(int argc, char **argv)
 {
@@ -20,6 +56,8 @@ int main(int argc, char **argv)
     std::thread first(lock_and_count), second(lock_and_count);
     first.join(), second.join();
     CHECK(acquisitions == 20);
+    test_a_destructor_releases(client);
+    test_stopped_work(client);
 
     // What was written before a call is visible in the handler, and what the handler wrote is visible after
     // unsubscribing.

@@ -157,8 +157,17 @@ static void a_moved_from_error_keeps_its_message()
     CHECK(error.what() == message);
 }
 
+static void test_an_error_copies_its_message()
+{
+    char text[] = "sealed";
+    const etcd::Error error(GOCORE_ETCD_STATUS_PERMISSION_DENIED, text);
+    text[0] = '?';
+    CHECK(error.what() == std::string("sealed"));
+}
+
 int main(int, char **argv)
 {
+    test_an_error_copies_its_message();
     a_moved_from_error_keeps_its_message();
     etcd::Config without_endpoints;
     CHECK(thrown_by([&] { return etcd::Client::connect(without_endpoints); }) == GOCORE_ETCD_STATUS_INVALID_ARGUMENT);

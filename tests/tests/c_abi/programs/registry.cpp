@@ -179,8 +179,30 @@ static void test_destructor_deregisters_while_a_check_hangs(etcd::Client &client
     destructor.join();
 }
 
+/// Nobody dispatches during the call.
+static void test_the_first_check_needs_no_dispatching(char **argv)
+{
+    auto config = config_of(argv);
+    config.dispatch = true;
+    const auto client = etcd::Client::connect(config);
+    int checks = 0;
+    bool passes = true;
+    const etcd::HealthCheck health{[&] { return ++checks, passes; }, 10ms, 60s};
+    const etcd::Descriptor instance{"cpp/dispatched", "one", "10.0.0.5:80"};
+    const auto registration = client.register_service(instance, {}, health);
+    CHECK(checks == 1 && registration.state() == etcd::RegistrationState::registered);
+    etcd::RegisterOptions exclusive;
+    exclusive.exclusive = true;
+    CHECK(thrown_by([&] { return client.register_service(instance, exclusive, health); }) ==
+          GOCORE_ETCD_STATUS_ALREADY_EXISTS);
+    passes = false;
+    while (registration.state() != etcd::RegistrationState::paused)
+        client.dispatch(0, 10ms);
+}
+
 int main(int argc, char **argv)
 {
+    test_the_first_check_needs_no_dispatching(argv);
     CHECK(argc > 1);
     auto client = etcd::Client::connect(config_of(argv));
     test_register_update_deregister(client);
