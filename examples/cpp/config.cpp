@@ -12,6 +12,16 @@
 
 namespace etcd = gocore::etcd;
 
+// The names and the defaults of the settings. A value that does not fit its member is refused.
+struct Settings {
+    bool end = false;
+    std::string host = "localhost";
+    uint16_t port = 8080;
+    GOCORE_ETCD_FIELDS(end, host, port)
+};
+
+static std::string json(const Settings &settings) { return etcd::ConfigValue(settings).to_json(); }
+
 int main(int argc, char **argv)
 try {
     etcd::Config config;
@@ -25,26 +35,24 @@ try {
 
     auto overlay = client.config_source("billing");
     overlay.set_optional(true); // the program also starts without it
-    etcd::ConfigManagerSettings settings;
-    settings.name = "billing";
-    settings.overlays = {&overlay}; // sources whose values override those of the file
-    settings.defaults = R"({"host": "localhost", "port": 8080, "end": false})";
-    settings.report = true; // for `gocore-etcd config status billing`
-    settings.validate = [](std::string_view /* json */) {
-        return etcd::ConfigSnapshot::received().get<int>("port") != 0 ? "" : "port: must not be 0";
-    };
-    auto manager = etcd::ConfigManager::create(settings);
+    etcd::ConfigManagerSettings options;
+    options.name = "billing";
+    options.overlays = {&overlay}; // sources whose values override those of the file
+    options.report = true;         // for `gocore-etcd config status billing`
+    const auto manager = etcd::TypedConfigManager<Settings>::create(options, [](const Settings &settings) {
+        return settings.port != 0 ? "" : "port: must not be 0";
+    });
 
     bool is_over = false;
-    const auto changes = manager.on_change([&](std::string_view old_json, std::string_view new_json) {
-        std::cout << old_json << " is now " << new_json << std::endl;
-        is_over = etcd::ConfigSnapshot::received().get<bool>("end");
+    const auto changes = manager.on_change([&](const Settings &old, const Settings &now) {
+        std::cout << json(old) << " is now " << json(now) << std::endl;
+        is_over = now.end;
     });
     const auto errors = manager.on_error([](const etcd::Error &problem) {
         std::cout << "nothing changes: " << problem.what() << std::endl;
     });
     manager.start_watch();
-    std::cout << "started with " << manager.get() << std::endl;
+    std::cout << "started with " << json(*manager.get()) << std::endl;
     while (!is_over)
         client.dispatch(0, etcd::wait_forever); // 0: no limit on the number of handlers
     client.close();

@@ -30,11 +30,11 @@ static void show(const etcd::WatchUpdate &update)
     case etcd::UpdateKind::changes:
         break;
     }
-    for (size_t n = 0; n < update.size(); ++n) {
-        if (update.change(n) == etcd::ChangeKind::remove)
-            std::cout << update.key(n) << " is gone\n";
+    for (const auto &item : update) {
+        if (item.value)
+            std::cout << item.key << " = " << *item.value << "\n";
         else
-            std::cout << update.key(n) << " = " << update.value(n) << "\n";
+            std::cout << item.key << " is gone\n";
     }
     std::cout.flush();
 }

@@ -249,6 +249,35 @@ fn a_temporary_lock_cannot_be_tested_and_no_optional_is_deduced_around_it() {
     });
 }
 
+#[test]
+fn a_mistake_in_the_struct_of_the_settings_does_not_compile_and_the_first_error_names_it() {
+    if skips_long_test_outside_ci(COMPILER_CHECKS) {
+        return;
+    }
+    needs!(Cplusplus);
+    let mistakes = [
+        ("int port, forgotten; GOCORE_ETCD_FIELDS(port)", "structured binding"),
+        ("int port;", "write GOCORE_ETCD_FIELDS"),
+        ("enum class Level {} level; GOCORE_ETCD_FIELDS(level)", "an enumeration setting_names"),
+    ];
+    check_unless_cached("fields", file!(), || {
+        let dir = tempfile::tempdir().expect("a directory");
+        let source = dir.path().join("fields.cpp");
+        for (members, expected) in mistakes {
+            let program = format!(
+                "#include <gocore_etcd/typed_config_manager.hpp>\nstruct Settings {{ {members} }};\n\
+                 auto manager = gocore::etcd::TypedConfigManager<Settings>::create({{}});\n"
+            );
+            fs::write(&source, program).expect("written");
+            let mut command = compiler("g++", "c++17");
+            let output = command.arg("-fsyntax-only").arg(&source).env("LC_ALL", "C").output().expect("it runs");
+            let printed = String::from_utf8_lossy(&output.stderr);
+            let first = printed.lines().find(|line| line.contains(" error: "));
+            assert!(first.is_some_and(|first| first.contains(expected)), "{members}: {printed}");
+        }
+    });
+}
+
 /// Calls on const objects, with an Error and without the optional arguments.
 const SHORT_CALLS: &str = r#"
 #include <gocore_etcd.hpp>

@@ -182,6 +182,7 @@ pub(crate) fn memory_checked_programs() -> Vec<&'static str> {
             "config_history.cpp",
             "config_manager.cpp",
             "settings.cpp",
+            "typed_settings.cpp",
             "owner_async.cpp",
             "write_order.cpp",
             "received.cpp",
@@ -249,6 +250,13 @@ async fn cplusplus_sorts_and_filters_ranges_and_gets_previous_values_and_chosen_
 #[tokio::test]
 async fn cplusplus_settings_support_types_flags_and_custom_sources() {
     run_cplusplus_program("settings.cpp").await;
+}
+
+#[tokio::test]
+async fn settings_in_a_struct_are_exact_and_a_value_that_does_not_fit_is_refused_with_its_path() {
+    needs!(Cplusplus);
+    let server = Server::plain().await;
+    run(compile_with("typed_settings.cpp", &["-fno-exceptions", "-Wshadow"]), vec![server.endpoint()]).await;
 }
 
 #[tokio::test]

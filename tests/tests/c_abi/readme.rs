@@ -5,7 +5,7 @@ use std::process::Command;
 
 use etcd_client::{AlarmAction, AlarmType};
 use gocore_etcd_tests::documents::Block;
-use gocore_etcd_tests::{Server, debian, documents, omit_or_fail_in_ci};
+use gocore_etcd_tests::{Server, documents};
 
 use crate::fixtures::{compile_with, has_cplusplus, run, write_source};
 
@@ -21,12 +21,12 @@ pub(crate) async fn assert_first_program_has_written(server: &Server) {
 }
 
 /// The program takes its endpoint from the variable `ENDPOINT`, so that it can be used again.
-fn compile_program(program: &Block, language: &str, args: &[&str]) -> PathBuf {
+fn compile_program(program: &Block, language: &str) -> PathBuf {
     let (document, line) = program.path_and_line.rsplit_once(':').expect("with a line");
     let code = program.code.replace("\"127.0.0.1:2379\"", "getenv(\"ENDPOINT\")");
     let code = format!("#include <stdlib.h>\n#line {line} \"{document}\"\n{code}");
     let source = write_source(&format!("{}.{language}", program.path_and_line.replace(['/', ':'], "_")), &code);
-    compile_with(source.to_str().expect("text"), args)
+    compile_with(source.to_str().expect("text"), &[])
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -37,17 +37,7 @@ async fn the_documents_programs_compile_without_a_warning_and_do_what_they_say()
             documents::blocks(language).into_iter().partition(|block| block.runs);
         assert!(!programs.is_empty() && !snippets.is_empty(), "{language}: the documents have both");
         for program in programs {
-            let mut include = None;
-            if program.code.contains("<nlohmann/") {
-                match debian::unpack_package("nlohmann-json3-dev", "./usr/include/nlohmann") {
-                    Ok(package) => include = Some(format!("-isystem{}", package.join("usr/include").display())),
-                    Err(why) => {
-                        omit_or_fail_in_ci("the program with nlohmann/json", &format!("{why:#}"));
-                        continue;
-                    }
-                }
-            }
-            let compiled = compile_program(&program, language, include.as_deref().as_slice()).display().to_string();
+            let compiled = compile_program(&program, language).display().to_string();
             let output = run("env".into(), vec![format!("ENDPOINT={}", server.endpoint()), compiled]).await;
             println!("{}: {}", program.path_and_line, String::from_utf8_lossy(&output.stdout));
         }
@@ -75,7 +65,7 @@ async fn the_first_programs_print_the_error_and_fail_if_etcd_refuses_their_write
     for language in ["c"].into_iter().chain(has_cplusplus().then_some("cpp")) {
         let blocks = documents::blocks_of("docs/getting-started.md", language);
         let program = blocks.into_iter().find(|block| block.runs).expect("a program");
-        let mut command = Command::new(compile_program(&program, language, &[]));
+        let mut command = Command::new(compile_program(&program, language));
         let output = command.env("ENDPOINT", server.endpoint()).output().expect("it runs");
         assert_eq!(output.status.code(), Some(1), "{}: {output:?}", program.path_and_line);
         assert!(String::from_utf8_lossy(&output.stderr).contains("resource exhausted"), "{output:?}");

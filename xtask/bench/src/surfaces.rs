@@ -171,6 +171,7 @@ async fn snapshots(library: Option<&Path>, time: Duration) -> Result<Table> {
         command.arg(values);
         workers.push(Worker::start(name, command)?);
     }
+    workers.push(Worker::start("C++, get of a struct", Command::new(build::cpp("settings", library)?))?);
     let sides = workers.iter_mut().map(|worker| -> Side<'_> { (worker.name(), Box::new(worker.work("snapshot"))) });
     Table::of("snapshot", time, sides.collect()).await
 }

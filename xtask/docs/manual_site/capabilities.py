@@ -18,7 +18,7 @@ _PAGES = {
     "Locks and jobs": "lock lock* common-lock_like common-held contenders *loss* jobs",
     "Elections": "election election* leader* candidacy",
     "Services": "services descriptor registry registry* *registration* discovery discovery* service*",
-    "Settings and documents": "config*manager config_manager* config_source config*",
+    "Settings and documents": "typed_config_manager config*manager config_manager* config_source config*",
     "Cluster": "cluster cluster* member* raw*",
 }
 

@@ -173,10 +173,27 @@ static void handlers_end_their_subscriptions(etcd::Client &client)
     check_self_cancel([&](auto handler) { return source.watch(handler); }, save);
 }
 
+static void test_one_loop_serves_snapshots_and_changes(const etcd::Client &client)
+{
+    const auto kv = client.kv();
+    kv.put("/items/a", "1"), kv.put("/items/b", "2");
+    Recorder<std::string> items;
+    const auto watch = kv.watch(etcd::Range::prefix("/items/"), [&](const etcd::WatchUpdate &update) {
+        for (const auto &item : update) {
+            CHECK(item.key == update.key(item.index));
+            items.add(std::string(item.key).append("=").append(item.value.value_or("deleted")));
+        }
+    });
+    CHECK(items.nth(0) == "/items/a=1" && items.nth(1) == "/items/b=2");
+    kv.remove("/items/a"), kv.put("/items/b", "");
+    CHECK(items.nth(2) == "/items/a=deleted" && items.nth(3) == "/items/b=");
+}
+
 int main(int, char **argv)
 {
     test_copies(collect_updates(argv));
     auto client = etcd::Client::connect(config_of(argv));
+    test_one_loop_serves_snapshots_and_changes(client);
     test_start_revision(client);
     test_lossless_and_from_now(client);
     handlers_end_their_subscriptions(client);
