@@ -77,7 +77,7 @@ jobs:
           # The released commits too.
           fetch-depth: 0
       - uses: ./.github/actions/setup
-      - run: sudo apt-get install --yes libgrpc++-dev libfmt-dev libuv1-dev
+      - run: sudo apt-get install --yes libasio-dev libgrpc++-dev libfmt-dev libuv1-dev
       - run: cargo xtask compat
 
   advisories-and-licences:

@@ -47,10 +47,20 @@ pub fn unpack_package(package: &str, path_in_package: &str) -> Result<PathBuf> {
 /// # Errors
 /// The output of the tool that failed.
 pub fn unpack_with_dependencies(package: &str) -> Result<PathBuf> {
-    let plan = output_of(Command::new("apt-get").args(["--simulate", "--no-install-recommends", "install", package]))?;
+    unpack_together(&[package])
+}
+
+/// As [`unpack_with_dependencies`], for several packages in one directory.
+///
+/// # Errors
+/// The output of the tool that failed.
+pub fn unpack_together(packages: &[&str]) -> Result<PathBuf> {
+    let plan =
+        output_of(Command::new("apt-get").args(["--simulate", "--no-install-recommends", "install"]).args(packages))?;
     let missing: Vec<_> = plan.lines().filter_map(|line| line.strip_prefix("Inst ")?.split(' ').next()).collect();
-    let directory = target().join("debian").join(package);
+    let directory = target().join("debian").join(packages.join("_"));
     build_if_changed(&directory, &[""; 0], &missing.join(" "), || {
+        fs::create_dir_all(&directory)?;
         missing.iter().try_for_each(|name| unpack(name, ".", &directory))
     })?;
     Ok(directory)

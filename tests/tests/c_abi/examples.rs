@@ -1,25 +1,32 @@
-//! Runs the examples in C and C++ without changes. Both languages must print the same.
+//! Runs the examples in C and C++ without changes. Both languages must print the same, C++ also with clang.
 
 use std::fs;
+use std::path::PathBuf;
 use std::process::Command;
 use std::time::{Duration, Instant};
 
 use etcd_client::{AlarmAction, AlarmType};
-use gocore_etcd_tests::{Agent, Proxy, Server, skip_or_fail_in_ci};
+use gocore_etcd_tests::skip::skips_long_test_outside_ci;
+use gocore_etcd_tests::{Agent, Proxy, Server, debian, needs, skip_or_fail_in_ci};
 
+use crate::clang::Clang;
 use crate::fixtures::{compile, compile_with, has_cplusplus, root, run};
 use crate::readme::assert_first_program_has_written;
 
 const WAIT_TIMEOUT: Duration = Duration::from_secs(60);
 
-/// The example of this name in each language that can be compiled here.
-fn examples(name: &str) -> impl Iterator<Item = String> {
-    let cplusplus = has_cplusplus().then(|| format!("examples/cpp/{name}.cpp"));
-    [format!("examples/c/{name}.c")].into_iter().chain(cplusplus)
+/// The example of this name from each compiler that there is: what to call it, and its program.
+fn examples(name: &str) -> Vec<(String, PathBuf)> {
+    let with_gcc = |source: String| (source.clone(), compile(&root().join(source).to_string_lossy()));
+    let cplusplus = format!("examples/cpp/{name}.cpp");
+    let mut programs = vec![with_gcc(format!("examples/c/{name}.c"))];
+    programs.extend(has_cplusplus().then(|| with_gcc(cplusplus.clone())));
+    programs.extend(Clang::get().map(|clang| (format!("{cplusplus} with clang"), clang.compile(&cplusplus, &[]))));
+    programs
 }
 
-fn start(example: &str, server: &Server) -> Agent {
-    Agent::spawn(compile(&root().join(example).to_string_lossy()), [server.endpoint()])
+fn start(program: PathBuf, server: &Server) -> Agent {
+    Agent::spawn(program, [server.endpoint()])
 }
 
 /// The next line that a program prints. None at the program's end.
@@ -40,16 +47,41 @@ const EXPECTED_OUTPUT: [(&str, &[&str]); 3] = [
 
 #[tokio::test]
 async fn the_examples_of_locks_and_elections_print_each_step() {
-    let server = Server::plain().await;
-    for (example, expected) in
-        EXPECTED_OUTPUT.into_iter().flat_map(|(name, expected)| examples(name).map(move |file| (file, expected)))
-    {
-        let output = run(compile(&root().join(&example).to_string_lossy()), vec![server.endpoint()]).await;
-        let printed = String::from_utf8_lossy(&output.stdout);
-        for expected in expected {
-            assert!(printed.contains(expected), "{example} does not say {expected}: {printed}");
+    let servers = [Server::plain().await, Server::plain().await, Server::plain().await];
+    for (name, expected) in EXPECTED_OUTPUT {
+        // A job runs only once on each server.
+        for ((example, program), server) in examples(name).into_iter().zip(&servers) {
+            let output = run(program, vec![server.endpoint()]).await;
+            let printed = String::from_utf8_lossy(&output.stdout);
+            for expected in expected {
+                assert!(printed.contains(expected), "{example} does not say {expected}: {printed}");
+            }
         }
     }
+}
+
+#[tokio::test]
+async fn coroutines_and_futures_of_asio_wait_for_calls_and_throw_their_errors() {
+    let what = "the example for Asio, which must be downloaded";
+    needs!(Cplusplus);
+    if skips_long_test_outside_ci(what) {
+        return;
+    }
+    let include = match debian::unpack_package("libasio-dev", "./usr/include") {
+        Ok(package) => format!("-isystem{}", package.join("usr/include").display()),
+        Err(why) => return skip_or_fail_in_ci(what, &format!("{why:#}")),
+    };
+    let (source, args) = ("examples/cpp/asio.cpp", ["-std=c++20", &include]);
+    let mut programs = vec![compile_with(&root().join(source).to_string_lossy(), &args)];
+    programs.extend(Clang::get().map(|clang| clang.compile(source, &args)));
+    let server = Server::plain().await;
+    for program in &programs {
+        assert_eq!(run(program.clone(), vec![server.endpoint()]).await.stdout, b"the report is written\n");
+    }
+    server.client().await.alarm(AlarmAction::Activate, AlarmType::Nospace, None).await.expect("etcd is full");
+    let output = tokio::process::Command::new(&programs[0]).arg(server.endpoint()).output().await.expect("it runs");
+    assert_eq!(output.status.code(), Some(1), "{output:?}");
+    assert!(String::from_utf8_lossy(&output.stderr).contains("resource exhausted"), "{output:?}");
 }
 
 #[tokio::test]
@@ -76,8 +108,8 @@ async fn the_first_program_and_the_event_loop_do_their_writes_and_fail_if_etcd_r
 async fn the_examples_of_a_registration_serve_until_sigterm_and_leave_nothing_behind() {
     let server = Server::plain().await;
     let instances = async || server.client().await.kv_client().get("/go-core/services/billing/billing-1", None).await;
-    for example in examples("registry") {
-        let mut program = start(&example, &server);
+    for (example, compiled) in examples("registry") {
+        let mut program = start(compiled, &server);
         assert_eq!(line(&mut program).await.as_deref(), Some("registered as /go-core/services/billing/billing-1"));
         assert_eq!(line(&mut program).await.as_deref(), Some("others can find it"), "{example}");
         assert_eq!(instances().await.expect("get").kvs().len(), 1);
@@ -92,8 +124,8 @@ async fn the_examples_of_a_registration_serve_until_sigterm_and_leave_nothing_be
 #[tokio::test]
 async fn the_examples_of_a_registration_exit_cleanly_at_sigterm_while_etcd_is_unavailable() {
     let server = Server::plain().await;
-    for example in examples("registry") {
-        let mut program = start(&example, &server);
+    for (example, compiled) in examples("registry") {
+        let mut program = start(compiled, &server);
         while line(&mut program).await.expect("it runs") != "others can find it" {}
         server.freeze();
         let began = Instant::now();
@@ -107,10 +139,10 @@ async fn the_examples_of_a_registration_exit_cleanly_at_sigterm_while_etcd_is_un
 #[tokio::test]
 async fn the_examples_of_discovery_find_an_instance_and_report_its_removal() {
     let server = Server::plain().await;
-    for (finder, instance) in examples("discovery").zip(examples("registry")) {
-        let mut finder = start(&finder, &server);
+    for ((_, finder), (_, instance)) in examples("discovery").into_iter().zip(examples("registry")) {
+        let mut finder = start(finder, &server);
         assert_eq!(line(&mut finder).await.as_deref(), Some("waiting for an instance"));
-        let mut instance = start(&instance, &server);
+        let mut instance = start(instance, &server);
         for expected in ["a request would go to 10.0.0.5:8080", "Added billing-1 at 10.0.0.5:8080"] {
             assert_eq!(line(&mut finder).await.as_deref(), Some(expected));
         }
@@ -124,14 +156,14 @@ async fn the_examples_of_discovery_find_an_instance_and_report_its_removal() {
 async fn the_examples_of_watches_show_each_flag_and_report_when_etcd_is_unavailable() {
     let server = Server::plain().await;
     let (client, proxy) = (server.client().await, Proxy::start(server.address()));
-    for example in examples("watch") {
+    for (example, compiled) in examples("watch") {
         let expect_lines = async |program: &mut Agent, lines: &[&str]| {
             for expected in lines {
                 assert_eq!(line(program).await.as_deref(), Some(*expected), "{example}");
             }
         };
         client.kv_client().put("/go-core/flags/dark", "on", None).await.expect("put");
-        let mut program = Agent::spawn(compile(&root().join(&example).to_string_lossy()), [proxy.endpoint()]);
+        let mut program = Agent::spawn(compiled, [proxy.endpoint()]);
         expect_lines(&mut program, &["1 flags:", "/go-core/flags/dark = on", "up to date"]).await;
         proxy.reset_and_refuse_connections();
         expect_lines(&mut program, &["etcd is unavailable: changes will come later"]).await;
@@ -151,9 +183,9 @@ async fn the_examples_of_watches_show_each_flag_and_report_when_etcd_is_unavaila
 async fn the_examples_of_configuration_follow_their_file_and_etcd() {
     let server = Server::plain().await;
     let client = server.client().await;
-    for example in examples("config") {
+    for (example, compiled) in examples("config") {
         let directory = tempfile::tempdir().expect("a directory");
-        let mut command = Command::new(compile(&root().join(&example).to_string_lossy()));
+        let mut command = Command::new(compiled);
         command.arg(server.endpoint()).current_dir(directory.path());
         let mut program = Agent::spawn_command(command);
         let file = directory.path().join("billing.yaml");

@@ -4,6 +4,7 @@
 #![cfg(target_os = "linux")]
 
 mod asan;
+mod clang;
 mod classes;
 mod docs;
 mod documented_watches;

@@ -15,6 +15,7 @@ from .tree import Tree
 # How programs include other libraries, and the names of these for pkg-config and in Debian.
 _LIBRARIES = [
     ("<grpcpp/", "grpc++", "libgrpc++-dev"),
+    ("<asio.hpp>", "asio", "libasio-dev"),
     ("<fmt/", "fmt", "libfmt-dev"),
     ("<uv.h>", "libuv", "libuv1-dev"),
 ]
@@ -57,6 +58,8 @@ def _has_dependencies(file: Path) -> bool:
 
 
 def _is_installed(library: str) -> bool:
+    if library == "asio":  # Debian 12 has no file for pkg-config
+        return Path("/usr/include/asio.hpp").exists()
     return bool(shutil.which("pkg-config")) and not run("pkg-config", "--exists", library, check=False).returncode
 
 

@@ -11,6 +11,7 @@ _COMPILER = ["c++", "-std=c++17"]
 # The programs that their tests compile in another way. They cannot use the precompiled header.
 _FLAGS = {
     "no_exceptions.cpp": ["-fno-exceptions"],
+    "asio.cpp": ["-std=gnu++20"],
     "options.cpp": ["-std=gnu++20"],
     "formats.cpp": ["-DFMT_HEADER_ONLY"],
 }
