@@ -22,7 +22,8 @@ fn functions_in(text: &str) -> BTreeSet<String> {
     let mut found = BTreeSet::new();
     let (mut class, mut public, mut in_detail) = (None, false, false);
     // Attributes are not part of a name.
-    for line in text.replace("[[nodiscard]] ", "").replace("\n    : public ", " : public ").lines() {
+    let text = text.replace("[[nodiscard]] ", "").replace("__attribute__((visibility(\"default\"))) ", "");
+    for line in text.replace("\n    : public ", " : public ").lines() {
         match line.trim_end() {
             "namespace detail {" => in_detail = true,
             "} // namespace detail" => in_detail = false,
@@ -55,9 +56,7 @@ fn declared_class(line: &str) -> Option<(String, bool)> {
     if let (Some(template), Some(rest)) = (template, rest) {
         let parameters = template.strip_prefix("template <typename ").map(|rest| rest.trim_end_matches("> "));
         let is_class = template.is_empty() || parameters.is_some();
-        // A class that extends one of the standard library is no base of its parameter.
-        let derived_class =
-            parameters.filter(|parameters| !parameters.contains(',') && !rest.contains("std::")).map(str::to_owned);
+        let derived_class = parameters.filter(|_| rest.starts_with("With")).map(str::to_owned);
         let own_name = rest.split([' ', ':']).next().unwrap_or_default().to_owned();
         return is_class.then(|| (derived_class.unwrap_or(own_name), false));
     }
