@@ -13,6 +13,11 @@ struct Server {
     std::chrono::milliseconds idle_timeout = etcd::wait_forever;
     GOCORE_ETCD_FIELDS(port, host, idle_timeout)
 };
+struct Route {
+    bool is_open = false;
+    std::vector<Route> below;
+    GOCORE_ETCD_FIELDS(is_open, below)
+};
 struct Settings {
     Server server = {"shop"};
     std::vector<Server> backends;
@@ -21,7 +26,10 @@ struct Settings {
     std::optional<int8_t> retries = 3;
     std::vector<bool> switches = {true};
     Level level = Level::info;
-    GOCORE_ETCD_FIELDS(server, backends, labels, rate, retries, switches, level)
+    std::optional<Server> proxy;
+    std::map<std::string, Server> sites;
+    std::optional<Route> route;
+    GOCORE_ETCD_FIELDS(server, backends, labels, rate, retries, switches, level, proxy, sites, route)
 };
 using Manager = etcd::TypedConfigManager<Settings>;
 
@@ -94,6 +102,30 @@ static void test_variables(const etcd::Client &client)
     CHECK(shop.manager.read(shop.error));
     const auto settings = shop.get();
     CHECK(settings->server.idle_timeout == 5s && settings->rate == 0.5 && settings->level == Level::debug);
+    CHECK(settings->proxy && settings->proxy->host == "[::1]" && settings->proxy->port == 8080 && !settings->route);
+
+    const char *const flags[] = {"shop", "--route.is-open", "--proxy.port", "81"};
+    CHECK(shop.manager.parse_args(4, flags, {}, shop.error).rest.empty() && shop.manager.read(shop.error));
+    CHECK(shop.get()->route->is_open && shop.get()->proxy->port == 81);
+}
+
+/// The defaults have neither a proxy nor a site. `idletimeout` is how Go stores the name.
+static void test_fields_that_the_defaults_lack(const etcd::Client &client)
+{
+    etcd::Error error;
+    const auto base = client.config_source("lacking", error), overlay = client.config_source("upper", error);
+    base->save(R"({"proxy": {"idle-timeout": "1s"}, "sites": {"a-b": {"idle_timeout": "1s"}},
+                   "route": {"below": [{"is_open": true}]}})", error);
+    for (const char *key : {"proxy.idletimeout", "sites.a-b.idletimeout", "sites.ab.idletimeout"})
+        client.kv().put(std::string("/go-core/config/upper/") + key, "2s", error);
+    etcd::ConfigManagerSettings options;
+    options.source = &*base;
+    options.overlays = {&*overlay};
+    const auto manager = Manager::create(options, error);
+    CHECK(manager->read(error));
+    const auto settings = manager->get(error);
+    CHECK(settings->proxy->idle_timeout == 2s && settings->sites.at("a-b").idle_timeout == 2s);
+    CHECK(settings->sites.size() == 2 && settings->route->below.at(0).is_open);
 }
 
 static void test_refusals(const etcd::Client &client)
@@ -149,6 +181,7 @@ static void test_other_threads_never_see_older_settings(const etcd::Client &clie
 int main(int, char **argv)
 {
     setenv("VARIABLES_SERVER_IDLE_TIMEOUT", "5s", 1);
+    setenv("VARIABLES_PROXY_HOST", "[::1]", 1);
     setenv("VARIABLES_RATE", "0.5", 1);
     setenv("VARIABLES_LEVEL", "debug", 1);
     etcd::Error error;
@@ -157,6 +190,7 @@ int main(int, char **argv)
     test_values(*client);
     test_text_is_exact(*client);
     test_variables(*client);
+    test_fields_that_the_defaults_lack(*client);
     test_refusals(*client);
     test_changes(*client);
     test_other_threads_never_see_older_settings(*client);
