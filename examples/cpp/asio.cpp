@@ -32,13 +32,15 @@ template <typename... Results, typename Start, typename Token> auto async_etcd(S
     return asio::async_initiate<Token, void(std::exception_ptr, Results...)>(initiate, token, std::move(start));
 }
 
+// Each lambda has a name, because g++ 12 frees the captures of one inside `co_await` twice.
 asio::awaitable<void> write_report(const etcd::Client &client)
 {
     const auto acquire = [&](auto done) { client.lock_async("report", {}, done); };
     const auto lock = co_await async_etcd<std::optional<etcd::Lock>>(acquire, asio::use_awaitable);
     const auto put = [&](auto done) { lock->put_async("/report", "written", {}, done); };
     co_await async_etcd<int64_t>(put, asio::use_awaitable);
-    co_await async_etcd<>([&](auto done) { lock->unlock_async({}, done); }, asio::use_awaitable);
+    const auto unlock = [&](auto done) { lock->unlock_async({}, done); };
+    co_await async_etcd<>(unlock, asio::use_awaitable);
 }
 
 int main(int argc, char **argv)

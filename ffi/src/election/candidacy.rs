@@ -232,7 +232,7 @@ fn resign(op: &'static str, candidacy: &Arc<CandidacyShared>, timeout_ms: i64) -
 /// Ends the candidacy: releases the leadership, or leaves the queue in the background. It no longer leads as soon as
 /// the call begins, or else when its writes in flight have ended. Idempotent. The handle must still be freed.
 ///
-/// `timeout_ms`: at most the client's request timeout, which 0 selects.
+/// `timeout_ms`: 0 is the client's request timeout, and the release itself never takes longer than that.
 ///
 /// Ownership: borrows `candidacy`; the caller frees `*err`. Threads: any; blocks for one request if it led. Errors:
 /// those of any request. After an outage, the leadership is released in the background, and another call waits for

@@ -8,7 +8,7 @@
 use std::ffi::c_void;
 use std::time::Duration;
 
-use gocore_etcd_core::bridge::{CancelToken, Timeout};
+use gocore_etcd_core::bridge::{CancelToken, Span, Timeout, WriteKeys};
 use gocore_etcd_core::{Publication, PublishOptions, Result};
 
 use crate::client::gocore_etcd_client;
@@ -18,8 +18,8 @@ use crate::common::client_shared::ClientShared;
 use crate::common::entry_point::{OK, ffi_call};
 use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
 use crate::common::out::Out;
-use crate::common::request::Request;
 use crate::common::subscription::gocore_etcd_user_free;
+use crate::common::write_order::Write;
 use crate::kv::kv_with_timeout;
 use crate::kv::publication::gocore_etcd_publication;
 
@@ -50,16 +50,25 @@ fn publish(
     (value, value_len): (*const c_void, usize),
     options: *const gocore_etcd_publish_options,
     timeout_ms: i64,
-) -> Result<Request<Publication>> {
+) -> Result<Write<Publication>> {
     let (key, value) = (bytes(op, "key", key, key_len)?.to_vec(), bytes(op, "value", value, value_len)?.to_vec());
     let (mut ttl, mut how) = (Duration::ZERO, PublishOptions::new());
+    let mut keys = WriteKeys::from(Span::of_key(key.clone()));
     if let Some(given) = versioned_struct(op, "options", options)? {
         ttl = milliseconds(op, "options.ttl_ms", given.ttl_ms)?;
         how = how.exclusive(flag(op, "options.exclusive", given.exclusive)?);
-        how = how.background(flag(op, "options.background", given.background)?);
+        if flag(op, "options.background", given.background)? {
+            how = how.background(true);
+            // It must return at once. If an earlier write replaces the value, the publication writes it again.
+            keys = WriteKeys::default();
+        }
     }
-    let kv = kv_with_timeout(client.client.kv(), parse_timeout(op, timeout_ms)?);
-    Ok(Box::pin(kv.prepare_publish(key, value, ttl, how)?))
+    let (kv, timeout) = (client.client.kv(), parse_timeout(op, timeout_ms)?);
+    // Refuses bad arguments now. The timeout is known only when it is this write's turn.
+    drop(kv.prepare_publish(key.clone(), value.clone(), ttl, how)?);
+    Ok(client.writes.write(op, keys, timeout, async move |left| {
+        kv_with_timeout(kv, left).prepare_publish(key, value, ttl, how)?.await
+    }))
 }
 
 /// Writes a key and keeps it in etcd until gocore_etcd_publication_unpublish. `*publication` is the publication, or
@@ -89,7 +98,7 @@ pub extern "C" fn gocore_etcd_kv_publish(
         let out = Out::new(op, "publication", publication)?;
         let client = handle(op, "client", client)?;
         let work = publish(op, &client, (key, key_len), (value, value_len), options, timeout_ms)?;
-        out.give(gocore_etcd_publication::new(client.wait(op, Timeout::Never, work)?, client));
+        out.give(gocore_etcd_publication::new(client.wait(op, Timeout::Never, work.blocking())?, client));
         Ok(OK)
     })
 }
@@ -122,7 +131,7 @@ pub extern "C" fn gocore_etcd_kv_publish_async(
 ) -> gocore_etcd_status {
     ffi_call_async("kv.publish_async", callback, (user_data, user_free), err, |op| {
         let client = handle(op, "client", client)?;
-        let work = publish(op, &client, (key, key_len), (value, value_len), options, timeout_ms)?;
+        let work = publish(op, &client, (key, key_len), (value, value_len), options, timeout_ms)?.queued();
         let (wait, convert) = ((Timeout::Never, CancelToken::new()), gocore_etcd_publication::new);
         Ok(AsyncCall { owner: client, timeout_and_cancel: wait, key: String::new(), writes: false, work, convert })
     })

@@ -60,6 +60,12 @@ static void test_every_kind_of_write(const etcd::Client &client)
         calls.wait();
         CHECK(value_of(client, "/kinds/a") == "2" && value_of(client, "/kinds/b") == "4");
     }
+    Calls calls{client};
+    for (int n = 0; n < rounds; ++n)
+        kv.put_async("/published", "starting", {}, calls.next());
+    const auto publication = kv.publish("/published", "ready", {60s});
+    CHECK(kv.get("/published")->version == rounds + 1 && value_of(client, "/published") == "ready");
+    calls.wait();
 }
 
 /// The second write is not even sent when the release is called.
