@@ -50,3 +50,20 @@ fn a_deleted_base_is_kept_and_a_deleted_overlay_is_dropped() {
     overlay.on_change(gone(), !KEEP_IF_DELETED);
     assert_eq!((base.document().map(|base| base.to_plain_map()), overlay.document()), (Some(map("{a: 1}")), None));
 }
+
+/// A change may have waited in the socket of a paused process.
+#[test]
+fn only_a_load_or_a_save_makes_a_source_younger_than_its_watch() {
+    let long_ago = SuspendAwareInstant::now().minus(Duration::from_secs(1));
+    let (alive, mut state) = (Arc::new(()), loaded_state("{a: 1}", 5));
+    state.watch = Arc::downgrade(&alive);
+    state.staleness = Some(Staleness::behind_since(long_ago));
+    state.answered_at = Some(long_ago);
+    state.on_change(change("{a: 2}", 6), KEEP_IF_DELETED);
+    assert!(state.age() >= Some(Duration::from_secs(1)), "{:?}", state.age());
+    state.on_load(state.version(), document("{a: 2}", 6));
+    assert!(state.watch_stale_for() > state.age());
+    state.answered_at = Some(long_ago);
+    state.on_save(state.version(), &document("{a: 3}", 7).unwrap());
+    assert!(state.watch_stale_for() > state.age());
+}
