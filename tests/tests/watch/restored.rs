@@ -130,3 +130,18 @@ async fn all_watches_of_a_client_notice_a_restore_that_has_undone_the_put_in_a_s
     replica.apply_until_key_exists(&mut watch, "/w/end").await;
     assert_eq!(replica.snapshots, 1);
 }
+
+#[tokio::test]
+async fn a_put_that_its_own_transaction_deletes_does_not_make_a_restart_look_like_a_restore() {
+    let mut server = Server::plain().await;
+    let client = client_of(&server).await;
+    let options = WatchOptions::new().lossless(true).start_revision(put(&client, "/noise").await + 1);
+    let mut watch = client.kv().watch_with(Range::prefix("/w/"), options).expect("watch");
+    let nested = |op| Op::Txn(Txn::new().then(op));
+    let txn = Txn::new().then(nested(Op::put("/w/brief", ""))).then(nested(Op::delete("/w/brief")));
+    client.kv().commit(txn).await.expect("etcd does not compare nested transactions");
+    assert!(matches!(next(&mut watch).await, WatchUpdate::Changes { changes, .. } if changes.len() == 2));
+    server.restart().await;
+    put(&client, "/w/end").await;
+    assert!(matches!(next(&mut watch).await, WatchUpdate::Changes { .. }));
+}
