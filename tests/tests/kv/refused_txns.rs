@@ -167,3 +167,19 @@ async fn a_save_of_any_size_needs_the_permission_to_write_and_at_most_one_more_r
     })
     .await;
 }
+
+#[tokio::test]
+async fn a_client_without_a_user_saves_nothing_where_etcd_requires_one() {
+    on_each_release_line(async |options| {
+        let server = Server::start(options.auth(auth())).await;
+        let stored = client_of_user(&server).await.config_source("api").expect("a source");
+        stored.save(&document(500, 1)).await.expect("save");
+        let anonymous = Client::connect(ClientConfig::new([server.endpoint()]).lazy(true)).await.expect("it is lazy");
+        let source = anonymous.config_source("api").expect("a source");
+        for values in [63, 64, 500] {
+            expect_error(ErrorKind::Unauthenticated, source.save(&document(values, 2)).await);
+        }
+        assert_eq!(stored.load().await.expect("load").nested(), document(500, 1).nested());
+    })
+    .await;
+}
