@@ -45,15 +45,10 @@ async fn after_the_login_only_calls_that_depend_on_the_version_or_the_members_wa
 }
 
 #[tokio::test]
-async fn closing_at_once_cancels_none_of_the_questions_that_follow_the_login() {
+async fn closing_does_not_wait_for_the_questions_that_follow_the_login() {
     let auth = Auth::simple(Duration::from_secs(300));
     let server = Server::start(ServerOptions::new().auth(auth.clone())).await;
-    let before = server.metrics().await;
-    without_timers(async { connect_with(as_user(&[server.endpoint()], &auth)).await.close().await })
-        .await
-        .expect("close");
-    let metrics = &server.metrics().await - &before;
-    assert_eq!(metrics.requests_of("MemberList"), 1);
-    let failed = metrics.failed_requests();
-    assert!(failed.iter().all(|(_, code)| !["Canceled", "Unauthenticated"].contains(code)), "{failed:?}");
+    let address = relay::start(server.address(), IgnoreFirstQuestions).await;
+    let closing = async { connect_with(as_user(&[address.to_string()], &auth)).await.close().await };
+    without_timers(closing).await.expect("it holds nothing");
 }
