@@ -75,13 +75,20 @@ fn a_response_without_an_id_does_not_vote() {
 }
 
 #[test]
-fn another_cluster_takes_over_when_most_addresses_report_it_and_none_reports_ours() {
+fn another_cluster_takes_over_when_most_addresses_keep_reporting_it() {
     let mut vote = decided(3, 3);
-    (0..2).for_each(|address| keep_reporting(&mut vote, address, OTHER));
+    keep_reporting(&mut vote, 0, OTHER);
     assert_eq!(vote.count_votes(at(2000)), Outcome::Chosen(OURS));
-    vote.record_failure(2, at(2000));
+    keep_reporting(&mut vote, 1, OTHER);
     assert_eq!(vote.count_votes(at(2000)), Outcome::Replaced { old: OURS, new: OTHER });
     assert_eq!(vote.count_votes(at(2000)), Outcome::Chosen(OTHER));
+}
+
+#[test]
+fn our_cluster_does_not_replace_itself() {
+    let mut vote = decided(1, 1);
+    keep_reporting(&mut vote, 0, OURS);
+    assert_eq!(vote.count_votes(at(2000)), Outcome::Chosen(OURS));
 }
 
 #[test]
