@@ -2,6 +2,7 @@
 #include "record.h"
 
 #include <poll.h>
+#include <time.h>
 
 static void on_update(void *user_data, const gocore_etcd_kv_update *update)
 {
@@ -114,6 +115,28 @@ static void test_each_event_counts_once(char **argv)
     gocore_etcd_client_free(client);
 }
 
+/* Closing waits up to a second for the runtime, which cannot end before the watch's last callback. Of several tries, one
+ * takes less unless each waits for that. */
+static void test_close_does_not_wait_for_the_next_dispatch(char **argv)
+{
+    static struct record record;
+    long long took_ms = 1000;
+    for (int tries = 0; tries < 10 && took_ms >= 1000; tries++) {
+        struct timespec began, ended;
+        gocore_etcd_client *client = connect_with(argv, GOCORE_ETCD_CALLBACKS_DISPATCH);
+        gocore_etcd_subscription *subscription = watch(client, &record);
+        dispatch(client, 0);
+        clock_gettime(CLOCK_MONOTONIC, &began);
+        EXPECT(OK, gocore_etcd_client_close(client, 0, &err));
+        clock_gettime(CLOCK_MONOTONIC, &ended);
+        took_ms = (ended.tv_sec - began.tv_sec) * 1000LL + (ended.tv_nsec - began.tv_nsec) / 1000000;
+        gocore_etcd_subscription_free(subscription);
+        EXPECT(OK, gocore_etcd_client_finish(client, 0, &err));
+        gocore_etcd_client_free(client);
+    }
+    CHECK(took_ms < 1000);
+}
+
 int main(int argc, char **argv)
 {
     gocore_etcd_client *client, *threaded;
@@ -122,6 +145,7 @@ int main(int argc, char **argv)
     size_t count = 7;
 
     CHECK(argc > 1);
+    test_close_does_not_wait_for_the_next_dispatch(argv);
     test_each_event_counts_once(argv);
     threaded = connect_to(argv);
     EXPECT(WRONG_CONTEXT, gocore_etcd_client_dispatch(threaded, 0, 0, &count, &err));
