@@ -2,9 +2,9 @@
 
 use std::time::Duration;
 
-use gocore_etcd_core::{Client, Compare, ErrorKind, Guard, Kv, Op, OpResult, Range, Txn, TxnResult};
+use gocore_etcd_core::{Client, Cmp, Compare, ErrorKind, Guard, Kv, Op, OpResult, Range, Txn, TxnResult};
 use gocore_etcd_tests::fixtures::{client, client_of_user};
-use gocore_etcd_tests::{Auth, GrpcProxy, Server, ServerOptions};
+use gocore_etcd_tests::{Auth, Cluster, GrpcProxy, Server, ServerOptions};
 
 use crate::fixtures::{client_of, expect_error, server_and_client};
 
@@ -153,4 +153,24 @@ async fn a_guard_that_protects_both_branches_leaves_room_for_126_operations() {
         |count| (1..count).fold(create_or_overwrite(&lock, "/0", ""), |txn, n| txn.then(Op::put(format!("/{n}"), "")));
     expect_error(ErrorKind::InvalidArgument, client.kv().commit(txn_of(127)).await);
     assert_eq!(client.kv().commit(txn_of(126)).await.expect("commit").results.len(), 126);
+}
+
+#[tokio::test]
+async fn a_member_that_is_cut_off_confirms_no_guard_and_no_condition() {
+    let cluster = Cluster::start(3).await;
+    let member = cluster.follower().await;
+    let client = client([cluster.endpoints().remove(member)]).await;
+    let lock = client.lock("report", Duration::from_secs(600)).await.expect("lock");
+    let without_operations = [Txn::new().guarded_by(&lock), Txn::new().when(Compare::absent("/k"))];
+    for txn in without_operations.clone() {
+        let result = client.kv().commit(txn).await.expect("commit");
+        assert_eq!((result.succeeded, result.results), (true, vec![]));
+    }
+    let failed = client.kv().commit(Txn::new().when(Compare::version("/k", Cmp::Greater, 0))).await.expect("commit");
+    assert_eq!((failed.succeeded, failed.results), (false, vec![]));
+    cluster.isolate(member);
+    for txn in without_operations {
+        let error = client.kv().with_timeout(Duration::from_secs(1)).commit(txn).await.expect_err("no quorum");
+        assert!(error.is_retryable(), "{error}");
+    }
 }

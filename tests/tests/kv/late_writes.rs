@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use gocore_etcd_core::bridge::{CancelToken, Operation, Runtime, Timeout};
-use gocore_etcd_core::{Client, Compare, ErrorKind, Lock, Op, OpResult, Txn};
+use gocore_etcd_core::{Client, Compare, ErrorKind, Lock, Op, OpResult, Result, Txn, TxnResult};
 use gocore_etcd_tests::Server;
 use gocore_etcd_tests::fixtures::{client, without_timers};
 use gocore_etcd_tests::relay::{self, Action, Interceptor, Status};
@@ -18,6 +18,7 @@ use crate::fixtures::{client_of, expect_error};
 /// No renewal is due during a test.
 const TTL: Duration = Duration::from_secs(600);
 const TIMED_OUT: Action = Action::Refuse(Status(14, "etcdserver: request timed out"));
+const NO_SPACE: Action = Action::Refuse(Status(8, "etcdserver: mvcc: database space exceeded"));
 const GRPC_FRAME_HEADER: usize = 5;
 
 /// Counts transactions, and keeps those back that have an action.
@@ -82,6 +83,12 @@ impl Setup {
         assert!(self.lock.put("/k", "late").await.expect_err("no answer").maybe_applied());
     }
 
+    /// A put that has no room for fences, because its else branch writes too.
+    async fn put_after_raising(&self, value: &str) -> Result<TxnResult> {
+        let put = || Op::put("/k", value);
+        self.ours.kv().commit(Txn::new().guarded_by(&self.lock).then(put()).otherwise(put())).await
+    }
+
     /// Sends the transactions that were kept back to etcd.
     async fn deliver(&self) {
         let kept = std::mem::take(&mut self.txns.seen().kept);
@@ -97,19 +104,81 @@ impl Setup {
 }
 
 #[tokio::test]
-async fn a_put_without_an_answer_cannot_overwrite_a_later_one_and_costs_one_request() {
+async fn a_put_without_an_answer_cannot_overwrite_a_later_one_and_costs_no_request() {
     let setup = Setup::new().await;
-    for value in ["second", "fourth"] {
-        setup.put_without_answer().await;
-        setup.txns.take_count();
-        for requests in [2, 1] {
-            without_timers(setup.lock.put("/k", value)).await.expect("put");
-            assert_eq!(setup.txns.take_count(), requests);
+    for (value, unanswered) in [("second", 1), ("fourth", 3)] {
+        for _ in 0..unanswered {
+            setup.put_without_answer().await;
         }
+        setup.txns.take_count();
+        let put = Txn::new().guarded_by(&setup.lock).then(Op::put("/k", value));
+        let result = without_timers(setup.ours.kv().commit(put)).await.expect("commit");
+        assert_eq!((setup.txns.take_count(), result.results), (1, vec![OpResult::Put]));
         setup.deliver().await;
         assert_eq!(setup.stored().await, value);
     }
     assert!(setup.direct.try_lock("export", TTL).await.expect("an answer").is_none());
+}
+
+#[tokio::test]
+async fn a_write_without_room_for_fences_costs_one_request_after_an_unanswered_one() {
+    let setup = Setup::new().await;
+    let guarded = || Txn::new().guarded_by(&setup.lock);
+    let full = (0..128).map(|n| Op::put(format!("/k/{n}"), "")).fold(guarded(), Txn::then);
+    for txn in [guarded().then(Op::delete("/k")), full] {
+        setup.put_without_answer().await;
+        setup.txns.take_count();
+        for requests in [2, 1] {
+            without_timers(setup.ours.kv().commit(txn.clone())).await.expect("commit");
+            assert_eq!(setup.txns.take_count(), requests);
+        }
+        setup.deliver().await;
+        assert_eq!(setup.direct.kv().get("/k").await.expect("get"), None);
+    }
+}
+
+#[tokio::test]
+async fn any_number_of_unanswered_writes_is_stopped() {
+    let setup = Setup::new().await;
+    let mut writes = Vec::new();
+    for _ in 0..40 {
+        setup.txns.keep_next(Action::Ignore);
+        let mut write = Box::pin(setup.lock.put("/k", "late"));
+        tokio::select! {
+            result = &mut write => panic!("{result:?}"),
+            () = setup.txns.until_kept() => writes.push(write),
+        }
+    }
+    drop(writes);
+    setup.lock.put("/k", "later").await.expect("put");
+    setup.deliver().await;
+    assert_eq!(setup.stored().await, "later");
+}
+
+#[tokio::test]
+async fn stopping_an_unanswered_write_does_not_stop_one_whose_call_still_waits() {
+    let setup = Setup::new().await;
+    setup.txns.keep_next(Action::Ignore);
+    let mut upload = Box::pin(setup.lock.put("/upload", "large"));
+    tokio::select! {
+        result = &mut upload => panic!("{result:?}"),
+        () = setup.txns.until_kept() => {}
+    }
+    setup.put_without_answer().await;
+    setup.lock.put("/k", "later").await.expect("put");
+    setup.deliver().await;
+    assert_eq!(setup.stored().await, "later");
+    assert!(setup.direct.kv().get("/upload").await.expect("get").is_some());
+}
+
+#[tokio::test]
+async fn a_full_database_that_refuses_to_raise_a_fence_gets_the_delete() {
+    let setup = Setup::new().await;
+    setup.lock.put("/k", "large").await.expect("put");
+    setup.put_without_answer().await;
+    setup.txns.keep_next(NO_SPACE);
+    let result = setup.ours.kv().commit(Txn::new().guarded_by(&setup.lock).then(Op::delete("/k"))).await;
+    assert_eq!(result.expect("commit").results, [OpResult::Delete(1)]);
 }
 
 #[tokio::test]
@@ -141,8 +210,8 @@ async fn a_write_is_not_sent_if_the_earlier_one_cannot_be_stopped() {
     setup.lock.put("/k", "first").await.expect("put");
     setup.put_without_answer().await;
     setup.txns.keep_next(Action::Refuse(Status(7, "etcdserver: permission denied")));
-    let error = expect_error(ErrorKind::PermissionDenied, setup.lock.put("/k", "refused").await);
-    assert_eq!((error.key(), setup.stored().await.as_str()), (Some("/k"), "first"));
+    expect_error(ErrorKind::PermissionDenied, setup.put_after_raising("refused").await);
+    assert_eq!(setup.stored().await, "first");
     setup.lock.put("/k", "later").await.expect("put");
     setup.deliver().await;
     assert_eq!(setup.stored().await, "later");
@@ -156,7 +225,7 @@ async fn a_late_request_of_a_former_owner_fails_no_write_of_the_next() {
     setup.txns.until_kept().await;
     setup.txns.keep_next(Action::Ignore);
     tokio::select! {
-        result = setup.lock.put("/k", "cancelled") => panic!("{result:?}"),
+        result = setup.put_after_raising("cancelled") => panic!("{result:?}"),
         () = setup.txns.until_kept() => {}
     }
     setup.lock.unlock().await.expect("unlock");
@@ -167,7 +236,7 @@ async fn a_late_request_of_a_former_owner_fails_no_write_of_the_next() {
     setup.txns.take_count();
     let result = without_timers(setup.ours.kv().commit(create)).await.expect("commit");
     assert_eq!((result.succeeded, result.results), (true, vec![OpResult::Put]));
-    assert_eq!(setup.txns.take_count(), 2, "the next owner has the same fence, which stops the first attempt");
+    assert_eq!(setup.txns.take_count(), 2, "the write has the same fence, which stops the first attempt");
     assert_eq!(setup.stored().await, "next");
 }
 
@@ -207,7 +276,7 @@ fn a_write_of_a_binding_begins_after_a_cancelled_one_was_dropped() {
     let first = async move {
         let _at_drop = at_drop;
         started.send(()).expect("it is awaited");
-        std::future::pending::<gocore_etcd_core::Result<()>>().await
+        std::future::pending::<Result<()>>().await
     };
     let (first, work) = Operation::prepare(&runtime, "first", true, Timeout::Never, CancelToken::new(), first, drop);
     runtime.spawn(work);
