@@ -1,6 +1,7 @@
 """Guarded writes that asyncio cancels. tests/tests/kv/late_writes.rs shows that a raised fence stops them."""
 
 import asyncio
+import time
 
 import pytest
 
@@ -9,7 +10,7 @@ from support.helpers import Proxy
 
 
 @pytest.mark.parametrize("call", ["put", "txn"])
-def test_the_write_after_a_cancelled_one_raises_the_fence_first(call, endpoint, prefix, until):
+def test_the_write_right_after_a_cancelled_one_raises_its_fence(call, endpoint, prefix, until):
     proxy = Proxy(endpoint)
 
     async def scenario():
@@ -25,13 +26,14 @@ def test_the_write_after_a_cancelled_one_raises_the_fence_first(call, endpoint, 
             proxy.pause_at(b"cancelled value")
             cancelled = asyncio.create_task(write("cancelled value"))
             await asyncio.to_thread(until, proxy.is_paused)
+            # Other work of the loop: the cancelled task runs again only after the next write was sent.
+            asyncio.get_running_loop().call_soon(time.sleep, 0.05)
             cancelled.cancel()
-            with pytest.raises(asyncio.CancelledError):
-                await cancelled
             asyncio.get_running_loop().call_later(0.1, proxy.resume)
             after = await write("later")
+            assert cancelled.cancelled()
             sessions = await client.kv.list(client.below(".gocore", "sessions"))
-            assert len([fence for fence in sessions.kvs if before < fence.mod_revision < after]) == 1
+            assert len([fence for fence in sessions.kvs if before < fence.mod_revision == after]) == 1
             assert (await client.kv.get(key)).value == b"later"
 
     asyncio.run(scenario())
