@@ -19,7 +19,7 @@ use gocore_etcd_release::test_report::VOID_ATTEMPT;
 
 use crate::needs::current_test;
 use crate::skip::{is_ci, print_uncaptured};
-use crate::{GrpcProxy, Server, skip_or_fail_in_ci};
+use crate::{Server, skip_or_fail_in_ci};
 
 const MAX_ATTEMPTS: u32 = 3;
 const PROBE_INTERVAL: Duration = Duration::from_millis(50);
@@ -62,11 +62,6 @@ impl Stalls {
     /// As [`Stalls::watch`], with another limit.
     pub fn watch_with_limit(&self, server: &Server, limit: Duration) {
         self.probes.borrow_mut().push(Probe::start(server.metrics_address(), limit));
-    }
-
-    /// From now on, it is a stall if this proxy does not respond for `limit`.
-    pub fn watch_grpc_proxy(&self, proxy: &GrpcProxy, limit: Duration) {
-        self.probes.borrow_mut().push(Probe::start(proxy.address(), limit));
     }
 
     /// Records a stall that the test has measured itself, in a process in which the library does not run.

@@ -6,6 +6,7 @@ use crate::cluster::Settings;
 use crate::world::{Options, Report, run};
 
 mod addresses;
+mod backlog;
 mod backup;
 mod calls;
 mod closing;
@@ -171,6 +172,7 @@ pub const ALL: &[Scenario] = &[
         run: |options, settings| run(options, Settings { members: 3, ..settings }, guards::run),
     },
     Scenario { name: "succession", run: |options, settings| run(options, settings, succession::run) },
+    Scenario { name: "backlog", run: |options, settings| run(options, settings, backlog::run) },
 ];
 
 /// Runs that once failed: the scenario, its seed, and what was wrong. Each test run repeats them. A change of a
@@ -178,6 +180,7 @@ pub const ALL: &[Scenario] = &[
 pub const REGRESSIONS: &[(&str, u64, &str)] = &[
     ("addresses", 7710, "the token expired while a load balancer kept choosing a member without a quorum"),
     ("watch", 145_900, "the age did not include changes that were discarded before the consumer took them"),
+    ("services", 1_800_141, "all watches followed the renewals that had borrowed a connection at another member"),
     ("loss", 11_948, "the check took a lock that was acquired before a suspend for one that was acquired after it"),
     ("loss", 17_197, "logins were checked on a path whose round trip was longer than the life of a token"),
 ];

@@ -184,7 +184,7 @@ fn dial(cluster: Cluster, balancers: Balancers) -> simulation::Dial {
         Box::pin(async move {
             let parts = address.trim_end_matches(":2379").split_once('.');
             if let Some(stream) = parts.and_then(|(host, client)| balancers.connect(host, client)) {
-                return Ok(Box::new(stream) as Box<dyn Stream>);
+                return Ok(Box::new(stream?) as Box<dyn Stream>);
             }
             let member = parts.and_then(|(member, _)| member.strip_prefix('m')?.parse().ok());
             let (member, (_, client)) = member.zip(parts).ok_or(std::io::ErrorKind::AddrNotAvailable)?;

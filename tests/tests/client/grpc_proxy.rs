@@ -227,15 +227,11 @@ async fn rounds_of_renewals_through_the_proxy_keep_their_connection() {
 /// The proxy answers twice a second, however many renewals it has. No watch shows the client that it is a proxy.
 #[tokio::test]
 async fn many_leases_stay_alive() {
-    /// Behind the proxy, a lease loses up to a second of this to etcd's rounding.
-    const TTL: Duration = Duration::from_secs(6);
-    /// A pause of this length splits a round of renewals, and the TTL has room for only a few rounds.
-    const STALL: Duration = Duration::from_millis(200);
+    const TTL: Duration = Duration::from_secs(5);
     repeat_if_stalled(async |stalls| {
         let server = Server::plain().await;
         let proxy = GrpcProxy::start(&server).await;
-        stalls.watch_with_limit(&server, STALL);
-        stalls.watch_grpc_proxy(&proxy, STALL);
+        stalls.watch(&server);
         let client = client([proxy.endpoint()]).await;
         let mut leases = Vec::new();
         for _ in 0..400 {
@@ -244,6 +240,7 @@ async fn many_leases_stay_alive() {
         // A fixed sleep, because the test expects that nothing happens.
         sleep(2 * TTL).await;
         assert_eq!(leases.iter().filter(|lease| !lease.is_alive()).count(), 0);
+        assert_eq!(server.metrics().await.requests_of("LeaseTimeToLive"), 0, "only locks are confirmed");
     })
     .await;
 }

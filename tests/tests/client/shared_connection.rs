@@ -1,22 +1,17 @@
-//! The requests, watches and renewals of a quiet client share one connection. The return to it after a failure or a
-//! burst takes minutes, and is checked in simulated time (`tests/simulation/src/scenarios/ordinary.rs`).
+//! The requests and watches of a quiet client share one connection, and renewals have another. The return to that
+//! after a failure or a burst takes minutes, and is checked in simulated time (`tests/simulation/src/scenarios/ordinary.rs`).
 
-use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use bytes::Bytes;
 use gocore_etcd_core::{Client, Descriptor, KvView, Range, Registration};
-use gocore_etcd_tests::relay::{self, Action, Interceptor};
+use gocore_etcd_tests::balancer::balance;
 use gocore_etcd_tests::{Proxy, Server, eventually, repeat_if_stalled};
 use tokio::time::timeout;
 
-use crate::fixtures::{client, client_of};
+use crate::fixtures::client;
 
 /// Many times as long as the pause between two renewals.
 const LONG_TIMEOUT: Duration = Duration::from_secs(60);
-/// After a longer stall, the client may try a second connection.
-const MAX_STALL: Duration = Duration::from_millis(400);
 
 /// An instance with the default TTL, and a view of `/flags/` whose watch has delivered a change.
 async fn instance_and_view(client: &Client) -> (Registration, KvView) {
@@ -37,28 +32,16 @@ async fn until_renewed(server: &Server, times: u64) {
     eventually(LONG_TIMEOUT, "it is renewed", async || (renewals(server).await >= expected).then_some(())).await;
 }
 
-/// Returns after a renewal, when the watch stream has sent nothing since the renewal before it.
-async fn until_renewals_replace_heartbeats(server: &Server) {
-    let heartbeats = async || server.metrics().await.messages_received_on("Watch");
-    until_renewed(server, 1).await;
-    eventually(LONG_TIMEOUT, "the heartbeats end", async || {
-        let before = heartbeats().await;
-        until_renewed(server, 1).await;
-        (heartbeats().await == before).then_some(())
-    })
-    .await;
-}
-
 #[tokio::test]
-async fn a_quiet_client_has_one_connection_and_a_busy_one_three() {
+async fn a_quiet_client_has_two_connections_and_a_busy_one_three() {
     repeat_if_stalled(async |stalls| {
         let server = Server::plain().await;
-        stalls.watch_with_limit(&server, MAX_STALL);
+        stalls.watch(&server);
         let link = Proxy::start(server.address());
         let client = client([link.endpoint()]).await;
         let _held = (instance_and_view(&client).await, client.lock("job", Duration::ZERO).await.expect("lock"));
         until_renewed(&server, 1).await;
-        assert_eq!(link.traffic().accepted, 1);
+        assert_eq!(link.traffic().accepted, 2);
         client.kv().put("/flags/large", vec![0; 40_000]).await.expect("put");
         until_renewed(&server, 2).await;
         assert_eq!(link.traffic().accepted, 3);
@@ -66,65 +49,37 @@ async fn a_quiet_client_has_one_connection_and_a_busy_one_three() {
     .await;
 }
 
+/// A proxy for HTTP/2 ends a stream that carries nothing.
 #[tokio::test]
-async fn events_queue_only_little_before_renewals_until_these_get_a_connection_of_their_own() {
-    repeat_if_stalled(async |stalls| {
-        let server = Server::plain().await;
-        stalls.watch(&server);
-        assert_window_grows_after_renewals_have_left(&server).await;
-    })
-    .await;
-}
-
-async fn assert_window_grows_after_renewals_have_left(server: &Server) {
-    const MAX_QUEUED: u64 = 100_000;
-    let sent = Proxy::start(server.address());
-    let slow = Proxy::start(sent.address());
-    let received = Proxy::start(slow.address());
-    let client = client([received.endpoint()]).await;
+async fn an_idle_watch_stream_has_heartbeats_beside_renewals() {
+    let server = Server::plain().await;
+    let client = client([server.endpoint()]).await;
     let _held = instance_and_view(&client).await;
-    until_renewed(server, 1).await;
-    received.refuse();
-    slow.throttle(100_000);
-    let writer = client_of(server).await;
-    for _ in 0..5 {
-        writer.kv().put("/flags/large", vec![0; 1_000_000]).await.expect("put");
-    }
-    let queued = || sent.traffic().response_bytes.saturating_sub(received.traffic().response_bytes);
-    let is_flowing = async || (received.traffic().response_bytes > 3 * MAX_QUEUED).then_some(());
-    eventually(LONG_TIMEOUT, "the socket has been busy for a while", is_flowing).await;
-    assert!(queued() < MAX_QUEUED, "{} bytes", queued());
-    received.end_fault();
-    eventually(LONG_TIMEOUT, "the window grows", async || (queued() > MAX_QUEUED).then_some(())).await;
+    let heartbeats = async || server.metrics().await.messages_received_on("Watch");
+    let expected = heartbeats().await + 5;
+    eventually(LONG_TIMEOUT, "heartbeats continue", async || (heartbeats().await >= expected).then_some(())).await;
 }
 
-/// Stalls watch streams and nothing else, as a proxy for HTTP/2 may.
-#[derive(Clone, Default)]
-struct StallWatches(Arc<AtomicBool>);
-
-impl Interceptor for StallWatches {
-    fn on_request(&self, _method: &str, _message: &Bytes) -> Action {
-        Action::Forward
-    }
-
-    fn loses_response(&self, method: &str) -> bool {
-        method == "Watch" && self.0.load(Ordering::Relaxed)
-    }
-}
-
+/// The simulation's scenario `backlog` has more of this.
 #[tokio::test]
-async fn renewals_replace_heartbeats_but_do_not_hide_a_stalled_watch_stream() {
-    repeat_if_stalled(async |stalls| {
-        let (server, stall) = (Server::plain().await, StallWatches::default());
-        stalls.watch(&server);
-        let client = client([relay::start(server.address(), stall.clone()).await.to_string()]).await;
-        let (_instance, view) = instance_and_view(&client).await;
-        until_renewals_replace_heartbeats(&server).await;
-        stall.0.store(true, Ordering::Relaxed);
-        client.kv().put("/flags/second", "").await.expect("put");
-        let before = renewals(&server).await;
-        eventually(LONG_TIMEOUT, "the view is behind", async || (!view.age().is_zero()).then_some(())).await;
-        assert!(renewals(&server).await - before <= 1, "the first renewal with a later revision causes a check");
-    })
-    .await;
+async fn a_lock_survives_while_only_the_first_connection_works() {
+    for breaks_later_ones in [Proxy::black_hole, Proxy::reset_and_refuse_connections] {
+        repeat_if_stalled(async |stalls| {
+            let server = Server::plain().await;
+            stalls.watch(&server);
+            let later = Proxy::start(server.address());
+            let (mut first, others) = (Some(server.address()), later.address());
+            let (address, _balancer) =
+                balance(([127, 0, 0, 1], 0).into(), move || first.take().unwrap_or(others)).await;
+            let client = client([address.to_string()]).await;
+            let lock = client.lock("job", Duration::from_secs(10)).await.expect("lock");
+            until_renewed(&server, 1).await;
+            breaks_later_ones(&later);
+            lock.put("/large", vec![0; 40_000]).await.expect("put");
+            // That many outlast the TTL of the last renewal before the fault.
+            until_renewed(&server, 3).await;
+            assert!(lock.is_held());
+        })
+        .await;
+    }
 }

@@ -17,6 +17,7 @@ mod foreign;
 mod jobs;
 mod lock_or_election;
 mod lost_response;
+mod margin;
 mod no_space;
 mod operators;
 mod restarts;
