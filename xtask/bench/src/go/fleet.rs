@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 use anyhow::Result;
 use etcd_client::GetOptions;
 use gocore_etcd_tests::{Auth, Metrics, Server, ServerOptions};
-use tokio::time::sleep;
+use tokio::time::{interval, sleep};
 
 use super::deployment::{TOKEN_TTL, add_user};
 use super::{Programs, RoundSamples};
@@ -21,6 +21,8 @@ const START_TIME: Duration = Duration::from_secs(10);
 /// After this time, the connections of the start have closed, and renewals and checks are spread.
 const SETTLE_TIME: Duration = Duration::from_secs(20);
 const MEASURE_TIME: Duration = Duration::from_secs(30);
+/// How often another client writes a key that no program watches.
+const WRITE_INTERVAL: Duration = Duration::from_secs(1);
 /// How long after a restart the losses are counted: twice the longest TTL.
 const RESTART_TIME: Duration = Duration::from_secs(60);
 const POLL_INTERVAL: Duration = Duration::from_millis(250);
@@ -37,7 +39,7 @@ fn worker_command(programs: &Programs, side: usize, server: &Server) -> (&'stati
     (name, command)
 }
 
-/// What idle programs add to an empty etcd: processor time in a second, and memory. Then, for each program, its
+/// What idle programs add to an etcd in which one key changes each second: processor time in a second, and memory. Then, for each program, its
 /// connections, its messages in a minute, and the renewals among these.
 ///
 /// Each program is a process that starts at a random moment, as on a machine of its own.
@@ -62,7 +64,7 @@ pub(super) async fn idle(programs: &Programs, side: usize, count: usize) -> Resu
         with_fleet.cores - empty.cores,
         with_fleet.memory - empty.memory,
         per_program(with_fleet.sockets - empty.sockets),
-        per_minute(with_fleet.metrics.sum("grpc_server_msg_received_total")),
+        per_minute(with_fleet.messages() - empty.messages()),
         per_minute(with_fleet.metrics.messages_received_on("LeaseKeepAlive") as f64),
     ];
     Ok(all.map(|value| vec![value]).into())
@@ -80,15 +82,25 @@ struct Usage {
 
 impl Usage {
     async fn measure(server: &Server) -> Result<Usage> {
+        let mut writer = server.client().await;
         let metrics_before = server.metrics().await;
         let cpu_before = process::cpu_time(server.pid())?;
-        sleep(MEASURE_TIME).await;
+        let mut ticks = interval(WRITE_INTERVAL);
+        ticks.tick().await;
+        for _ in 0..MEASURE_TIME.as_secs() / WRITE_INTERVAL.as_secs() {
+            writer.put("/other", "", None).await?;
+            ticks.tick().await;
+        }
         Ok(Usage {
             cores: (process::cpu_time(server.pid())? - cpu_before).div_duration_f64(MEASURE_TIME),
             memory: process::memory(server.pid())? as f64,
             sockets: process::sockets(server.pid())? as f64,
             metrics: &server.metrics().await - &metrics_before,
         })
+    }
+
+    fn messages(&self) -> f64 {
+        self.metrics.sum("grpc_server_msg_received_total")
     }
 }
 
