@@ -125,7 +125,7 @@ async fn an_endpoint_whose_proxy_returns_errors_is_avoided_after_one_stream_or_w
         let (transport, _tasks) = connect(&config.await.lazy(false)).await;
         is_dead.store(true, Ordering::Relaxed);
         let error = match is_stream {
-            true => transport.watch(WatchRequest::cancel(1), &transport.new_placement()).await.map(drop).unwrap_err(),
+            true => transport.watch(WatchRequest::cancel(1), &transport.new_placement(0)).await.map(drop).unwrap_err(),
             false => put(&transport).await.unwrap_err(),
         };
         assert_eq!((error.kind(), error.is_retryable()), (ErrorKind::Unavailable, true), "{error}");

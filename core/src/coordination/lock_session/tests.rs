@@ -54,7 +54,7 @@ async fn a_key_that_is_missing_in_an_old_response_does_not_count_as_deleted() {
 async fn a_session_ends_if_a_raised_fence_was_deleted_because_old_requests_could_pass_it() {
     let server = Server::plain().await;
     let (client, session) = session_at(&server).await;
-    let fence = session.reserve_fence();
+    let fence = session.fences().reserve();
     fence.raise(client.kv_client()).await.expect("raise");
     client.kv().delete(fence.key()).await.expect("delete");
     assert_eq!(fence.raise(client.kv_client()).await.expect_err("it has fallen").kind(), ErrorKind::Lost);

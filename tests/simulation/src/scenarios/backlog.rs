@@ -1,5 +1,5 @@
 //! A load balancer that serves its open connections, but takes no new one. No lock, leadership, lease or instance may be
-//! lost while the connection for requests works, whatever the client does meanwhile.
+//! lost while the connection for requests works, and watches must deliver.
 
 use std::time::Duration;
 
@@ -13,6 +13,8 @@ use crate::{random, trace};
 
 const CLIENT: &str = "client";
 const KEY: &str = "large";
+/// Two streams wait in the backlog before the third borrows a connection.
+const MAX_WATCH_DELAY: Duration = Duration::from_secs(20);
 
 pub(super) async fn run(world: World) {
     let members: Vec<_> = (0..world.cluster.member_count()).map(|member| (world.cluster.clone(), member)).collect();
@@ -27,8 +29,11 @@ pub(super) async fn run(world: World) {
     let is_full = random::happens(0.5);
     trace!("the balancer takes no new connection; it is full: {is_full}");
     world.balancers.set_listener("lb", if is_full { Listener::Full } else { Listener::Closed });
-    let leadership = client.campaign("leader", CLIENT, Duration::ZERO).await.expect("a connection is open");
     let lease = client.lease(ttl).await.expect("a connection is open");
+    // Once renewals have failed, the first watch tries to get a connection of its own.
+    sleep(random::millis(1..15_000)).await;
+    let view = client.service_view("api").expect("the client is open");
+    let leadership = client.campaign("leader", CLIENT, Duration::ZERO).await.expect("a connection is open");
     let instance = client.register(Descriptor::new("api", CLIENT, "10.0.0.5:80"), Duration::ZERO).await;
     let instance = instance.expect("a connection is open");
     let first_lease = instance.lease_id();
@@ -39,6 +44,10 @@ pub(super) async fn run(world: World) {
         if let Err(error) = leadership.put(KEY, value).await {
             report_violation(format!("a put fails, although the connection for requests works: {error}"));
         }
+    }
+    sleep(MAX_WATCH_DELAY).await;
+    if view.instances().len() != 1 || !view.age().is_zero() {
+        report_violation("a view is behind, although the connection for requests works".to_owned());
     }
     let held = [
         ("lock", earlier.as_ref().is_none_or(|lock| lock.is_held())),
