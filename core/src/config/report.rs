@@ -19,7 +19,7 @@ pub use self::renewals::Renewals;
 pub use self::rollout::{Outcome, Rollout, Target};
 
 /// How many paths a list has at most.
-const MAX_PATHS: usize = 32;
+pub(super) const MAX_PATHS: usize = 32;
 /// How many sources with problems a report names at most.
 const MAX_PROBLEMS: usize = 6;
 /// How many characters a path or a name has at most, and how many a reason has.
@@ -49,9 +49,9 @@ pub struct Report {
     pub state: ReportState,
     /// The paths that were refused. If the reason names none, those that differ from the active configuration.
     pub refused: Vec<String>,
-    /// The paths of the document at which a higher layer sets the value.
+    /// The paths of the document at which a higher layer sets the value, or that are read in another spelling.
     pub hidden: Vec<String>,
-    /// The name of that layer for each of these paths, in the same order. Empty in the reports of version 0.15,
+    /// That layer or spelling for each of these paths, in the same order. Empty in the reports of version 0.15,
     /// and in one that would be too long.
     pub hidden_by: Vec<String>,
     /// The sources of the manager that cannot be read. They do not change `state`.

@@ -101,3 +101,13 @@ def test_two_fields_with_similar_names_stay_two_sections(client):
     source = client.config_source("app")
     source.save({"time_out": {"tls_1_3": 1}, "timeout": {"spare_hosts": [{}]}})
     assert config.Manager("app", Hosts, source=source).read() == Hosts(Host(1), Host(0, [Host()]))
+
+
+@pytest.mark.parametrize("kind", [dict[str, dict], dict[str, dict[str, Any]], dict[str, dict[str, int]]])
+def test_a_map_of_maps_gets_a_shorter_name_beside_a_longer_one(source, kind):
+    loggers = pydantic.create_model("Loggers", loggers=(kind, {"sql.engine": {"level": 1}}))
+    source.save({"loggers": {"sql": {"level": 2}}})
+    assert config.Manager("app", loggers, source=source).read().loggers == {
+        "sql": {"level": 2},
+        "sql.engine": {"level": 1},
+    }

@@ -67,12 +67,14 @@ def test_written_settings_are_validated_even_if_another_layer_overrides_them(mak
         (["a: wrong", "b: wrong"], "a: wrong; b: wrong"),
         ([None, ValueError("wrong")], "wrong"),
         ([True, False], "no reason"),
+        ([{"loc": ("port",), "input": 0}], "list of problems"),
+        ([("port", "is 0")], "list of problems"),
     ],
 )
 def test_a_validator_may_refuse_by_returning_a_list_of_problems(make_manager, problems, reason):
     with pytest.raises(MalformedError, match=reason):
         make_manager(validate=lambda _: problems).read()
-    for no_problems in [], [None, True, ""]:
+    for no_problems in [], [None, True, "", (True, "fine"), Settings()]:
         make_manager(validate=lambda _, result=no_problems: result).read()
 
 

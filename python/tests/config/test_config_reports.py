@@ -261,3 +261,10 @@ def test_an_entry_in_another_spelling_than_that_of_a_lower_layer_is_reported_as_
     revision = source.save({"features": {"dark-mode": False, "new": True}})
     make_manager(Flags, overlays=[source], report=True).start_watch()
     assert report_at(revision)["unknown"] == ["features.dark-mode"]
+
+
+def test_a_value_that_is_read_in_another_spelling_is_reported_as_hidden(make_manager, client, report_at):
+    source = client.config_source("app")
+    revision = source.save({"max_size": 1, "maxsize": 2})
+    make_manager(source=source, report=True).start_watch()
+    assert (report_at(revision)["hidden"], report_at(revision)["hidden_by"]) == (["maxsize"], ["max_size"])

@@ -102,12 +102,17 @@ def check_document(client, defaults, seed):
         own = stored[path].get(".".join(path))
         assert value in ([own] if own else stored[path].values() or [0]), f"seed {seed}: {path} of {document}"
     for number in range(100, 103):
-        path, method = rng.choice(PATHS), rng.choice(["set", "update"])
-        if method == "set":
+        path, method = rng.choice(PATHS), rng.choice(["set", "update", "unset"])
+        # A dict gets a second spelling beside the first as a key of its own, and an optional section may disappear.
+        if method == "unset" and defaults not in (Settings, Model):
+            method = "set"
+        if method == "unset":
+            manager.unset(".".join(path))
+        elif method == "set":
             manager.set(".".join(path), number)
         else:
             manager.update(lambda newest, path=path, number=number: changed(newest, path, number))
-        values[path] = number
+        values[path] = 0 if method == "unset" else number
         read = config.Manager("app", defaults, source=source).read()
         assert values_of(read) == values_of(manager.get()) == values, f"seed {seed}: {method} {path} in {document}"
 
