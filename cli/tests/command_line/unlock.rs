@@ -1,4 +1,4 @@
-//! `gocore-etcd locks NAME` and `unlock`: an operator finds a stuck lock, and frees it.
+//! `gocore-etcd locks NAME`, `unlock` and `depose`: an operator finds a stuck lock or leader, and removes it.
 
 use std::time::Duration;
 
@@ -89,4 +89,29 @@ async fn a_supervised_command_is_listed_by_its_file_name_without_its_arguments()
         let holder = shell.client.contenders(arguments[1]).await.unwrap().remove(0);
         assert_eq!((holder.program.as_str(), holder.pid as i32), ("sh", job.pid()));
     }
+}
+
+#[tokio::test]
+async fn a_leader_is_deposed_by_its_token_and_a_later_one_stays() {
+    let shell = Shell::open().await;
+    let depose = async |token: i64| shell.run(&["depose", "a", "--token", &token.to_string(), "--json"]).await;
+    let hung = shell.client.campaign("a", "hung", TTL).await.unwrap();
+    let lock = shell.client.lock("a", TTL).await.unwrap();
+    let mut next = shell.start(&["lead", "a", "--id", "next", "--", "sh", "-c", "echo started; exec sleep 1000"]);
+    let queued = async || shell.client.contenders("a").await.unwrap().get(2).map(|candidate| candidate.token);
+    let next_token = eventually(WAIT_TIMEOUT, "the candidate", queued).await;
+    for token in [next_token, lock.token()] {
+        assert_eq!(depose(token).await.code, 66);
+    }
+
+    let deposed = depose(hung.token()).await;
+    assert!(deposed.code == 0 && deposed.err.contains("the leadership of a was taken"), "{deposed:?}");
+    assert_eq!(deposed.json()[0]["identity"], "hung");
+    timeout(WAIT_TIMEOUT, hung.lost()).await.unwrap();
+    assert_eq!(next.line().await, "started");
+
+    let repeated = depose(hung.token()).await;
+    assert!(repeated.code == 66 && repeated.err.contains(&format!("token {next_token})")), "{repeated:?}");
+    assert_eq!(shell.client.leader("a").await.unwrap().unwrap().identity, "next");
+    lock.unlock().await.unwrap();
 }
