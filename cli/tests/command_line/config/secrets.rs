@@ -42,13 +42,17 @@ async fn a_difference_shows_that_a_secret_has_changed_but_not_its_value() {
 }
 
 #[tokio::test]
-async fn a_pipe_gets_the_paths_of_changed_strings_and_a_terminal_their_values() {
+async fn a_pipe_gets_the_paths_of_changed_values_and_a_terminal_their_values() {
     let (shell, file) = (Shell::open().await, tempfile::NamedTempFile::new().unwrap());
     let path = file.path().to_str().unwrap();
-    fs::write(path, "{jwt: hush1, gone: hush2, hosts: [a, hush3], pool: 1}").unwrap();
+    fs::write(path, "{jwt: hush1, gone: hush2, hosts: [a, hush3], pin: 483920, same: 112233, on: true}").unwrap();
     shell.config(&["import", "app", path], 0).await;
     shell.client.kv().put(shell.client.key(["config", "app", "broken"]), "[hush4").await.unwrap();
-    fs::write(path, "{jwt: hush5, pepper: hush6, hosts: [a, hush7], pool: 2, password: s3cret}").unwrap();
+    fs::write(
+        path,
+        "{jwt: hush5, pepper: hush6, hosts: [a, hush7], pin: 775511, same: 112233, on: false, password: s3cret}",
+    )
+    .unwrap();
     let commands: [(&[&str], _); 3] = [
         (&["diff", "app", path], 1),
         (&["import", "app", path, "--dry-run"], 0),
@@ -62,10 +66,12 @@ async fn a_pipe_gets_the_paths_of_changed_strings_and_a_terminal_their_values() 
     }
     let out = shell.config(&["diff", "app", path], 1).await.out;
     for line in
-        [r#"+jwt: "<string, changed>""#, r#"-gone: "<string>""#, r#"+pepper: "<string>""#, "# hosts[1]: ", "+pool: 2"]
+        [r#"+jwt: "<value, changed>""#, r#"-gone: "<value>""#, r#"+pepper: "<value>""#, "# hosts[1]: ", "+pin: "]
     {
         assert!(out.contains(line), "{line}: {out}");
     }
+    assert!(!["483920", "775511", "112233", "true", "false"].iter().any(|value| out.contains(value)), "{out}");
+    assert!(shell.config(&["diff", "app", path, "--show-values"], 1).await.out.contains("+pin: 775511"));
 
     let (screen, terminal) = open_terminal();
     let mut diff = shell.command(&["config", "diff", "app", path]).stdout(terminal).spawn().unwrap();
@@ -176,7 +182,7 @@ async fn a_difference_names_the_place_of_each_change_in_a_list() {
         fs::write(path, format!("a: {old}")).unwrap();
         shell.config(&["import", "app", path], 0).await;
         fs::write(path, format!("a: {new}")).unwrap();
-        let out = shell.config(&["diff", "app", path], 1).await.out;
+        let out = shell.config(&["diff", "app", path, "--show-values"], 1).await.out;
         let places: Vec<_> = out.lines().filter_map(|line| line.strip_prefix("# a")).collect();
         assert!(places == expected && !out.contains("hush"), "{new}: {out}");
     }
@@ -191,7 +197,7 @@ async fn keys_with_a_password_are_hidden_and_stay_distinct() {
     shell.config(&["import", "app", path], 0).await;
     fs::write(path, old.replace(": 2", ": 5").replace("hush3", "hush4")).unwrap();
     shell.client.kv().put(shell.client.key(["config", "app", "c.pg://u:hush5@db"]), "[").await.unwrap();
-    let diff = shell.config(&["diff", "app", path], 1).await;
+    let diff = shell.config(&["diff", "app", path, "--show-values"], 1).await;
     assert!(!format!("{diff:?}").contains("hush"), "{diff:?}");
     let lines = |start| diff.out.lines().filter(|line| line.starts_with(start) && line.contains("<hidden ")).count();
     assert!(lines(' ') == 1 && lines('+') == 3 && diff.out.contains(">: 2 -> 5\n"), "{diff:?}");
