@@ -137,6 +137,26 @@ async fn a_paused_registration_leaves_the_key_to_an_earlier_one_until_it_resumes
 }
 
 #[tokio::test]
+async fn a_replaced_process_stands_in_during_each_pause_and_gives_the_id_back() {
+    let server = Server::plain().await;
+    let (old_client, new_client, etcd) = (client_of(&server).await, client_of(&server).await, server.client().await);
+    let old = old_client.register(billing_descriptor("old:1"), LONG_TTL).await.expect("register");
+    let new = new_client.register(billing_descriptor("new:2"), LONG_TTL).await.expect("register");
+    let revision = async || etcd.kv_client().get(KEY, None).await.expect("get").header().expect("header").revision();
+    for _ in 0..2 {
+        until_state(&old, RegistrationState::Conflict).await;
+        new.pause().await.expect("pause");
+        until_state(&old, RegistrationState::Registered).await;
+        let stands_in_since = revision().await;
+        // Nothing may happen, also after the registrations have begun to watch their key.
+        tokio::time::sleep(Duration::from_millis(500)).await;
+        assert_eq!(revision().await, stands_in_since);
+        new.resume().await.expect("resume");
+        assert_eq!(stored_value_and_lease(&etcd).await.expect("it is there").1, new.lease_id());
+    }
+}
+
+#[tokio::test]
 async fn an_instance_is_listed_again_each_time_its_id_is_free_as_it_was_changed_meanwhile() {
     let server = Server::plain().await;
     let (client, etcd) = (client_of(&server).await, server.client().await);

@@ -1,6 +1,6 @@
 //! Processes that start one after the other with the same instance id, and that run side by side for a while.
 
-use std::collections::BTreeSet;
+use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
@@ -28,14 +28,15 @@ struct Process {
     is_healthy: Arc<AtomicBool>,
 }
 
-/// A process takes the id from an earlier one at most once, and never from a later one. While one wants to be listed,
-/// one is.
+/// A process takes the id from only one earlier process, and never from a later one. While one wants to be listed, one
+/// is. Without faults, that is not a process that the newest one has replaced.
 pub(super) async fn run(world: World) {
-    check_replacements(&world);
+    let replaced = check_replacements(&world);
     let names: Vec<_> = (0..random::number(2..4)).map(|number| format!("process{number}")).collect();
     let duration = random::millis(5_000..40_000);
+    let has_faults = random::happens(0.6);
     let injecting = async {
-        if random::happens(0.6) {
+        if has_faults {
             faults::inject(&world, &names, duration).await;
         }
     };
@@ -47,6 +48,12 @@ pub(super) async fn run(world: World) {
     }
     sleep(SETTLE_TIME).await;
     logins::assert_possible(&world, processes.iter().map(|process| &process.client)).await;
+    if !has_faults && names.len() == 2 && locked(&replaced).contains_key(&names[1]) {
+        let listed = listed_address(&world);
+        if listed != Some(processes[1].registration.info().address) {
+            report_violation(format!("{} has replaced {}, but etcd has {listed:?}", names[1], names[0]));
+        }
+    }
     while !processes.is_empty() {
         let listed = listed_address(&world);
         let is_listed = |process: &Process| Some(process.registration.info().address) == listed;
@@ -55,8 +62,8 @@ pub(super) async fn run(world: World) {
             return report_violation(format!("{wanted:?} are healthy and want the id, but etcd has {listed:?}"));
         };
         let leases = world.cluster.read_store(|store| store.lease_ids().count());
-        if leases != 1 {
-            report_violation(format!("only the listed process needs a lease, but there are {leases}"));
+        if leases > processes.len() {
+            report_violation(format!("each of {} processes needs one lease, but there are {leases}", processes.len()));
         }
         if random::happens(0.3) {
             trace!("the lease of {} expires, and then it comes back", processes[index].name);
@@ -119,19 +126,23 @@ async fn change(Process { name, registration, is_healthy, .. }: &Process, port: 
     trace!("{name} {what}: {result:?}");
 }
 
-/// Checks each write that takes the id from another process. Their names are in the order of their starts.
-fn check_replacements(world: &World) {
-    let replacements = Mutex::new(BTreeSet::new());
+/// Checks each write that takes the id from another process. Their names are in the order of their starts. Returns
+/// whom each process has replaced.
+fn check_replacements(world: &World) -> Arc<Mutex<BTreeMap<String, String>>> {
+    let replaced = Arc::new(Mutex::new(BTreeMap::new()));
+    let replacements = Arc::clone(&replaced);
     world.cluster.observe(Box::new(move |event| {
         let (Some(old), Some(new), PUT) = (&event.prev_kv, &event.kv, event.r#type) else { return };
         let host = |value| Some(address(value)?.split_once(':')?.0.to_owned());
         let (Some(old), Some(new)) = (host(&old.value), host(&new.value)) else { return };
         if new < old {
             report_violation(format!("{new} takes the id from {old}, which has started later"));
-        } else if new > old && !locked(&replacements).insert(new.clone()) {
-            report_violation(format!("{new} takes the id from another process for the second time"));
+        } else if new > old && locked(&replacements).insert(new.clone(), old.clone()).is_some_and(|first| first != old)
+        {
+            report_violation(format!("{new} takes the id from a second process, {old}"));
         }
     }));
+    replaced
 }
 
 fn listed_address(world: &World) -> Option<String> {
