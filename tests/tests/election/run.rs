@@ -298,3 +298,33 @@ async fn work_that_fails_in_an_outage_runs_again_but_not_after_a_later_answer_or
     assert!(rounds == 2 && error.to_string().contains("has not appeared"), "{rounds}: {error}");
     assert_eq!(log.lines(&["failed in an outage", "kv.get"]).len(), 1);
 }
+
+#[tokio::test]
+async fn work_runs_again_after_an_outage_that_has_cost_a_lock_or_a_short_wait() {
+    let server = Server::plain().await;
+    let proxy = &Proxy::start(server.address());
+    let ours = &Client::connect(ClientConfig::new([proxy.endpoint()])).await.expect("connect");
+    ours.kv().put("/ready", "").await.expect("put");
+    let mut rounds = 0;
+    let run = ours.run_as_leader_fallible("k", "me", Duration::from_secs(600), |_| {
+        rounds += 1;
+        async move {
+            if rounds == 1 {
+                proxy.black_hole();
+                let found = ours.kv().wait_for("/ready", Duration::from_millis(300)).await;
+                proxy.end_fault();
+                found?;
+            } else if rounds == 2 {
+                let lock = ours.lock("inner", Duration::from_secs(2)).await?;
+                proxy.black_hole();
+                lock.lost().await;
+                proxy.end_fault();
+                let is_back = async || ours.kv().get("/ready").await.ok().filter(|_| ours.is_connected());
+                eventually(WAIT_TIMEOUT, "etcd is back", is_back).await;
+                lock.put("/k", "").await?;
+            }
+            Ok::<_, gocore_etcd_core::Error>(ControlFlow::Break(rounds))
+        }
+    });
+    assert_eq!(timeout(2 * WAIT_TIMEOUT, Box::pin(run)).await.expect("ends").expect("no outage ends it"), 3);
+}
