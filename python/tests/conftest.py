@@ -259,11 +259,16 @@ def config_dir(tmp_path):
 
 @pytest.fixture
 def make_manager(api, config_dir):
-    """Create configuration managers, and reset them at the end."""
+    """Create configuration managers, and reset them at the end. Their file is optional unless it exists."""
     made = []
 
     def make_manager(defaults=None, **options):
-        base = {} if "source" in options else {"path": config_dir.path}
+        if "source" in options or "path" in options:
+            base = {}
+        elif config_dir.file.exists() or options.get("save_defaults"):
+            base = {"path": config_dir.path}
+        else:
+            base = {"source": api.FileSource(config_dir.path, "app", optional=True)}
         made.append(api.config.Manager("app", defaults or Settings(), **(base | options)))
         return made[-1]
 

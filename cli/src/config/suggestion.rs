@@ -1,7 +1,7 @@
 //! The commands that messages suggest.
 
 use gocore_etcd_core::config::RollbackTarget;
-use gocore_etcd_core::config::engine::{Saved, shell_word};
+use gocore_etcd_core::config::engine::{RollbackAdvice, Saved, shell_word};
 
 use crate::connection::Settings;
 
@@ -26,7 +26,8 @@ impl Suggestions {
     }
 
     /// The command that the user may mean by a rollback of the configuration `name` that was refused, in backticks.
-    pub(super) fn rollback(&self, name: &str, target: RollbackTarget) -> String {
+    pub(super) fn rollback(&self, name: &str, advice: RollbackAdvice) -> String {
+        let RollbackAdvice::Rollback(target) = advice else { return format!("`{}`", self.command("history", name)) };
         let command = match target {
             RollbackTarget::Version(version) => self.command_with("rollback", name, Some(&version.to_string())),
             // No history says what was stored then. Before the put of a Go program, it was nothing.

@@ -43,12 +43,12 @@ async def main():
 kept = asyncio.run(main())
 """,
     "file": """
-manager = config.Manager("app", {"port": 1}, path=FOLDER)
+manager = config.Manager("app", {"port": 1}, path=FOLDER, save_defaults=True)
 manager.read()
 """,
     "file beside a client": """
 with Client(ENDPOINT, prefix=PREFIX) as client:
-    manager = config.Manager("app", {"port": 1}, path=FOLDER)
+    manager = config.Manager("app", {"port": 1}, path=FOLDER, save_defaults=True)
     manager.read()
 manager.set("port", 2)
 """,

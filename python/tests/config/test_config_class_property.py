@@ -150,7 +150,8 @@ def start(rng, generated, declared, directory, stored, *, change=None):
                 else:
                     arguments.append("--" + ".".join(words).replace("_", "-") + ("" if value is True else f"={text}"))
         saves = int(directory.name) % 2 == 0
-        manager = config.Manager("app", declared, path=directory, environment=True, save_defaults=saves)
+        file = FileSource(directory, "app", optional=True)
+        manager = config.Manager("app", declared, source=file, environment=True, save_defaults=saves)
         parser = argparse.ArgumentParser()
         manager.add_arguments(parser)
         parser.parse_args(arguments)

@@ -29,7 +29,9 @@ class WritableStore(Store):
 
 
 def test_a_source_with_only_load_is_a_read_only_base_or_an_overlay(config_dir):
-    assert config.Manager("app", {"a": 0, "b": 0}, path=config_dir.path, overlays=[Store({"a": 1})]).read() == {
+    assert config.Manager(
+        "app", {"a": 0, "b": 0}, source=config_dir.optional_file(), overlays=[Store({"a": 1})]
+    ).read() == {
         "a": 1,
         "b": 0,
     }
@@ -65,7 +67,7 @@ def test_an_optional_overlay_that_hangs_is_left_out_after_its_timeout(config_dir
         def load(self):
             released.wait(60)
 
-    settings = config.Manager("app", {"a": 0}, path=config_dir.path, overlays=[Hanging()])
+    settings = config.Manager("app", {"a": 0}, source=config_dir.optional_file(), overlays=[Hanging()])
     assert settings.read() == {"a": 0}
     assert "Hanging" in str(settings.last_error)
     released.set()
@@ -127,7 +129,7 @@ def test_an_exception_in_a_change_handler_is_an_error_until_the_next_change(conf
         if new["a"] == 1:
             raise RuntimeError("cannot bind")
 
-    settings, errors = config.Manager("app", {"a": 0}, path=config_dir.path), queue.SimpleQueue()
+    settings, errors = config.Manager("app", {"a": 0}, source=config_dir.optional_file()), queue.SimpleQueue()
     settings.on_change(handler)
     settings.on_error(errors.put)
     settings.set("a", 1)
@@ -144,7 +146,7 @@ def test_an_exception_in_an_async_change_handler_reaches_on_error(config_dir):
         raise RuntimeError("cannot bind")
 
     async def scenario():
-        settings, errors = aio_config.Manager("app", {"a": 0}, path=config_dir.path), asyncio.Queue()
+        settings, errors = aio_config.Manager("app", {"a": 0}, source=config_dir.optional_file()), asyncio.Queue()
         settings.on_change(handler)
         settings.on_error(errors.put_nowait)
         await settings.set("a", 1)
@@ -154,7 +156,7 @@ def test_an_exception_in_an_async_change_handler_reaches_on_error(config_dir):
 
 
 def test_system_exit_in_a_change_handler_is_reported(config_dir):
-    settings, errors = config.Manager("app", {"a": 0}, path=config_dir.path), queue.SimpleQueue()
+    settings, errors = config.Manager("app", {"a": 0}, source=config_dir.optional_file()), queue.SimpleQueue()
     settings.on_change(lambda *_: sys.exit("cannot bind"))
     settings.on_error(errors.put)
     settings.set("a", 1)

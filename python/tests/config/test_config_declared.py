@@ -131,7 +131,7 @@ class FlagSettings:
 @pytest.fixture
 def settings_and_parser(config_dir):
     settings, parser = (
-        config.Manager("app", FlagSettings(), path=config_dir.path, environment=True),
+        config.Manager("app", FlagSettings(), source=config_dir.optional_file(), environment=True),
         argparse.ArgumentParser(),
     )
     parser.add_argument("files", nargs="*")
@@ -180,7 +180,7 @@ def test_a_required_field_is_unavailable_until_its_source_is_back(config_dir, un
             return {"db": {"url": "db.test"}, "shard": 3}
 
     vault = Vault()
-    settings = config.Manager("app", RequiredSettings, path=config_dir.path, overlays=[vault])
+    settings = config.Manager("app", RequiredSettings, source=config_dir.optional_file(), overlays=[vault])
     with pytest.raises(UnavailableError, match=r"shard is required.*Vault.*sealed"):
         settings.start_watch()
     vault.is_sealed = False

@@ -2,7 +2,7 @@
 
 import pytest
 
-from gocore_etcd import InvalidArgumentError, config
+from gocore_etcd import FileSource, InvalidArgumentError, config
 
 pytest.importorskip("pydantic")
 from pydantic import BaseModel, Field
@@ -25,7 +25,9 @@ class Shop(BaseSettings, env_prefix="SHOP_", env_nested_delimiter="__", nested_m
 def test_stored_values_and_variables_update_the_default_of_a_section(tmp_path, monkeypatch, class_environment, user):
     if user != "shop":
         monkeypatch.setenv("SHOP_DATABASE__USER", user)
-    manager = config.Manager("shop", Shop, path=tmp_path, class_environment=class_environment)
+    manager = config.Manager(
+        "shop", Shop, source=FileSource(tmp_path, "shop", optional=True), class_environment=class_environment
+    )
     assert manager.read().model_dump() == Shop().model_dump()
     manager.set("database.port", 6432)
     manager.update(lambda shop: setattr(shop.replica, "port", 7))
@@ -39,7 +41,10 @@ def test_such_a_class_can_be_a_section(tmp_path):
     class Outer(BaseModel):
         shop: Shop = Shop()
 
-    assert config.Manager("shop", Outer, path=tmp_path).read().model_dump() == Outer().model_dump()
+    assert (
+        config.Manager("shop", Outer, source=FileSource(tmp_path, "shop", optional=True)).read().model_dump()
+        == Outer().model_dump()
+    )
 
 
 def test_the_sections_of_a_section_are_updated_too(tmp_path, monkeypatch):
@@ -51,7 +56,7 @@ def test_the_sections_of_a_section_are_updated_too(tmp_path, monkeypatch):
         storage: Storage = Storage(database=Database(port=1))
 
     monkeypatch.setenv("SHOP_STORAGE__DATABASE__USER", "other")
-    manager = config.Manager("shop", Deep, path=tmp_path)
+    manager = config.Manager("shop", Deep, source=FileSource(tmp_path, "shop", optional=True))
     manager.set("storage.retries", 4)
     assert manager.read().storage.model_dump() == {
         "database": {"host": "localhost", "port": 1, "user": "other"},
@@ -67,4 +72,4 @@ def test_a_field_of_a_section_that_is_read_by_another_alias_is_still_refused(tmp
         cache: Cache = Cache()
 
     with pytest.raises(InvalidArgumentError, match=r"cache\.\w+: is written but not read"):
-        config.Manager("shop", Aliased, path=tmp_path)
+        config.Manager("shop", Aliased, source=FileSource(tmp_path, "shop", optional=True))

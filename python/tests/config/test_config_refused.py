@@ -158,7 +158,7 @@ def test_the_log_and_the_exception_escape_the_text_of_a_validator(tmp_path, capl
         raise ValueError("fast\x1b[31m\nforged")
 
     with pytest.raises(MalformedError) as caught:
-        config.Manager("app", {}, path=tmp_path, validate=refuse).read()
+        config.Manager("app", {}, path=tmp_path, save_defaults=True, validate=refuse).read()
     assert str(caught.value).endswith(r"fast\u{1b}[31m\nforged")
     until(lambda: r"fast\u{1b}[31m\nforged" in caplog.text)
 

@@ -1,10 +1,22 @@
 """A read stores nothing, a program starts only with the sources that it names, and each value has an origin."""
 
+import asyncio
 import threading
+from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
-from gocore_etcd import Client, EtcdError, FileSource, InvalidArgumentError, NotFoundError, UnavailableError, config
+from gocore_etcd import (
+    Client,
+    ClosedError,
+    EtcdError,
+    FileSource,
+    InvalidArgumentError,
+    NotFoundError,
+    UnavailableError,
+    WrongContextError,
+    config,
+)
 from support.async_adapter import each_api
 from support.helpers import reserved_port
 
@@ -72,6 +84,66 @@ def test_a_directory_must_exist_unless_its_file_is_optional(tmp_path):
         config.Manager("app", {"port": 1}, path=missing).read()
     assert config.Manager("app", {"port": 1}, source=FileSource(missing, "app", optional=True)).read() == {"port": 1}
     assert not missing.exists()
+
+
+@each_api
+def test_only_a_file_that_is_named_must_exist(api, tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    (tmp_path / "app.yml").write_text("services: {}\n")
+    assert api.config.Manager("app", {"port": 1}).read() == {"port": 1}
+    for path in "", ".", tmp_path:
+        with pytest.raises(NotFoundError, match=r"app\.yml is not read.*optional=True"):
+            api.config.Manager("app", {"port": 1}, path=path).read()
+
+
+@each_api
+@pytest.mark.parametrize("call", ["read", "start_watch"])
+@pytest.mark.parametrize("timeout", [600, None])
+def test_a_start_keeps_trying_for_as_long_as_its_timeout_says(make_manager, call, timeout):
+    class Late(config.CustomSource):
+        failures = 2
+
+        def load(self):
+            self.failures -= 1
+            if self.failures >= 0:
+                raise ConnectionError
+            return {"port": 2}
+
+    settings = make_manager({"port": 1}, overlays=[Late()])
+    getattr(settings, call)(timeout=timeout)
+    assert settings.get() == {"port": 2}
+
+
+def test_the_error_at_the_timeout_of_a_start_is_that_of_the_source(make_manager):
+    with pytest.raises(UnavailableError, match="ConnectionError"):
+        make_manager({"port": 1}, overlays=[Sealed()]).read(timeout=2)
+
+
+def test_closing_ends_a_start_that_keeps_trying(make_manager, until):
+    with reserved_port() as port, ThreadPoolExecutor() as pool:
+        with Client(f"127.0.0.1:{port.getsockname()[1]}", lazy=True, request_timeout=0.1) as client:
+            settings = make_manager({"port": 1}, overlays=[client.config_source("app")])
+            start = pool.submit(settings.read, timeout=None)
+            until(lambda: settings.last_error)
+        assert isinstance(start.exception(), ClosedError)
+
+
+def test_an_event_loop_may_read_files_but_not_write_them_or_read_other_sources(client, config_dir):
+    config_dir.write("port: 2\n")
+    file = FileSource(config_dir.path, "app")
+
+    async def import_module():
+        assert file.load().nested() == {"port": 2}
+        settings = config.Manager("app", {"port": 1}, path=config_dir.path, overlays=[file])
+        assert settings.read() == {"port": 2}
+        settings.start_watch()
+        settings.stop_watch()
+        others = [config.Manager("app", {}, overlays=[each]) for each in (Sealed(), client.config_source("app"))]
+        for refused in lambda: settings.set("port", 3), lambda: file.save({}), others[0].read, others[1].start_watch:
+            with pytest.raises(WrongContextError):
+                refused()
+
+    asyncio.run(import_module())
 
 
 def test_a_path_beside_a_source_is_refused(tmp_path):

@@ -5,7 +5,9 @@
 
 import asyncio
 
-from gocore_etcd import Client, Run, Subscription, _native, aio
+from pydantic import BaseModel
+
+from gocore_etcd import Client, Run, Subscription, _native, aio, config
 from gocore_etcd._internal.waiting.call import Call, unchanged_result
 
 
@@ -32,3 +34,11 @@ async def guard_with_an_async_run(client: aio.Client, run: aio.Run) -> None:
 
 def renew_that_lists_leases(client: _native.Client) -> Call[float]:
     return Call("leases.renew", lambda: _native.leases_list(client, None), unchanged_result)  # type: ignore[misc]
+
+
+class Settings(BaseModel):
+    host: str
+
+
+def pydantic_class_or_instance_as_defaults() -> tuple[Settings, Settings]:
+    return config.Manager("shop", Settings).get(), config.Manager("shop", Settings(host="a")).get()

@@ -75,7 +75,8 @@ def test_the_owner_is_told_and_keeps_its_key_until_its_work_has_ended(client, ot
         assert owner.wait_lost(timeout=60)
         with pytest.raises(ClosedError):
             owner.put("k", "v")
-        assert not lost.wait(SHORT_WAIT)
+        assert lost.wait(60)
+        assert owner.loss_reason == "closed"
         assert [each.token for each in other_client.contenders("k")] == [owner.token]
     closing.result()
     assert not other_client.contenders("k")
@@ -112,14 +113,13 @@ def test_work_that_outlasts_the_wait_is_named_and_gets_no_result(client, other_c
     until(lambda: other_client.jobs()[0].state == "interrupted")
 
 
-def test_a_lock_whose_work_outlasts_the_wait_is_lost_and_kept_even_at_exit(script, other_client):
+def test_a_lock_whose_work_outlasts_the_wait_is_kept_even_at_exit(script, other_client):
     code, stdout, stderr = script.run(f"""{PROGRAM}
 plain = client.lock("plain", ttl=600)
 plain.on_lost(lambda: print("a plain handle is released"))
 hold(lock := client.lock("k", ttl=600))
-lock.on_lost(ended.set)
 client.close()
-ended.wait()
+ended.set()
 client.close()
 """)
     assert (code, stdout) == (0, ""), stderr
@@ -312,6 +312,75 @@ def test_closing_does_not_wait_for(script, other_client, case):
     assert not other_client.contenders("k")
 
 
+@pytest.mark.parametrize("handler_of", ["the run", "a lock in it", "a lock around it"])
+def test_a_job_that_on_lost_stops_is_no_success_and_frees_its_locks(client, other_client, pool, handler_of):
+    works, stop = threading.Event(), threading.Event()
+
+    def wait_for_stop(owner, name):
+        if name == handler_of:
+            owner.on_lost(stop.set)
+        works.set()
+        assert stop.wait(60)
+
+    def work():
+        with contextlib.suppress(ClosedError), client.lock("outer") as outer:
+            if handler_of == "a lock around it":
+                outer.on_lost(stop.set)
+            with client.once("k", due=1e9) as run:
+                if handler_of == "a lock in it":
+                    with contextlib.suppress(ClosedError), client.lock("inner") as inner:
+                        wait_for_stop(inner, "a lock in it")
+                else:
+                    wait_for_stop(run, "the run")
+
+    outcome = pool.submit(work)
+    assert works.wait(60)
+    client.close()
+    outcome.result()
+    assert other_client.jobs()[0].state == "interrupted"
+    assert not other_client.contenders("outer") + other_client.contenders("inner")
+
+
+def test_the_handler_of_an_unrelated_lock_interrupts_no_job(client, other_client, pool):
+    told = threading.Event()
+    with working(in_block(client.lock("other"))) as (lock, _), working(in_block(client.once("k", due=1e9))):
+        lock.on_lost(told.set)
+        closing = pool.submit(client.close)
+        assert told.wait(60)
+    closing.result()
+    assert other_client.jobs()[0].state == "succeeded"
+
+
+def test_on_lost_can_cancel_a_task_so_that_its_lock_is_released(run_with_aio_client, other_client):
+    async def scenario(client):
+        holds = asyncio.Event()
+
+        async def work():
+            async with client.lock("k") as lock:
+                lock.on_lost(task.cancel)
+                holds.set()
+                await asyncio.Event().wait()
+
+        task = asyncio.create_task(work())
+        await holds.wait()
+        await client.close()
+        await asyncio.wait([task])
+
+    run_with_aio_client(scenario)
+    assert not other_client.contenders("k")
+
+
+def test_closing_finishes_the_writes_of_tasks_that_have_run(run_with_aio_client, other_client):
+    async def scenario(client):
+        writes = [asyncio.create_task(client.kv.put(client.key("last", str(n)), "stopped")) for n in range(100)]
+        await asyncio.sleep(0)
+        await client.close()
+        await asyncio.gather(*writes)
+
+    run_with_aio_client(scenario)
+    assert len(other_client.kv.list(other_client.below("last")).kvs) == 100
+
+
 @pytest.mark.parametrize("kind", BLOCKS)
 def test_closing_waits_for_the_block_of_another_task(run_with_aio_client, other_client, kind):
     async def scenario(client):
@@ -347,7 +416,8 @@ async def start_leader(client, clean_up):
 def test_an_async_leader_cleans_up_before_the_next_one_leads(run_with_aio_client, other_client, caplog, was_cancelled):
     seen = []
 
-    async def clean_up(_leadership):
+    async def clean_up(leadership):
+        leadership.on_lost(lambda: seen.append("work that is cancelled needs no other signal"))
         await asyncio.sleep(SHORT_WAIT)
         seen.extend(await asyncio.to_thread(other_client.contenders, "k"))
 

@@ -77,7 +77,7 @@ class Settings:
     port: int = 1
     pause: datetime.timedelta = datetime.timedelta(seconds=90)
 for start in range(2):
-    manager = config.Manager("app", Settings(), path={str(tmp_path)!r})
+    manager = config.Manager("app", Settings(), path={str(tmp_path)!r}, save_defaults=True)
     assert manager.read() == manager.read() == Settings()
 """)
     assert "app.json is not read" in first_start

@@ -4,6 +4,8 @@ import dataclasses
 import enum
 import queue
 
+from gocore_etcd import FileSource
+
 
 class Level(enum.Enum):
     DEBUG = "debug"
@@ -30,6 +32,9 @@ class ConfigDir:
     def __init__(self, directory):
         self.path = directory
         self.file = directory / "app.yaml"
+
+    def optional_file(self):
+        return FileSource(self.path, "app", optional=True)
 
     def write(self, text):
         # Replace the file atomically, as editors do.

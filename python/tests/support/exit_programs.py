@@ -147,7 +147,8 @@ SCENARIOS = {
         for work in (lambda leadership: leadership.wait_lost(), lambda leadership: time.sleep(60)):
             threading.Thread(target=client.run_as_leader(f"{key}/{work}", "me")(work), daemon=True).start()
         directory = tempfile.TemporaryDirectory()
-        settings = config.Manager("app", {"a": 0}, path=directory.name, overlays=[client.config_source("app")])
+        overlays = [client.config_source("app")]
+        settings = config.Manager("app", {"a": 0}, path=directory.name, save_defaults=True, overlays=overlays)
         settings.start_watch()
         view = client.service_view(key)
 

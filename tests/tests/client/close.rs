@@ -3,6 +3,8 @@
 use std::ops::ControlFlow;
 use std::time::{Duration, Instant};
 
+use futures_util::TryFutureExt;
+use gocore_etcd_core::config::{Document, HistoryOptions};
 use gocore_etcd_core::{Client, ClientConfig, Descriptor, Error, ErrorKind, Op, Range, RegisterOptions, Txn};
 use gocore_etcd_tests::fixtures::{is_pending_for_a_while, keys, without_timers};
 use gocore_etcd_tests::{Proxy, Server, eventually};
@@ -63,7 +65,7 @@ async fn close_is_idempotent_for_every_clone_and_every_call_afterwards_is_closed
 }
 
 #[tokio::test]
-async fn calls_in_flight_fail_with_closed_and_report_whether_they_may_have_been_applied() {
+async fn calls_that_etcd_does_not_answer_fail_with_closed_and_report_whether_they_may_have_been_applied() {
     let server = Server::plain().await;
     let client = client_of(&server).await;
     let kv = client.kv();
@@ -78,6 +80,49 @@ async fn calls_in_flight_fail_with_closed_and_report_whether_they_may_have_been_
     assert_eq!((get.kind(), get.maybe_applied()), (ErrorKind::Closed, false), "{get}");
     assert_eq!((put.kind(), put.maybe_applied()), (ErrorKind::Closed, true), "{put}");
     server.thaw();
+}
+
+#[tokio::test]
+async fn the_writes_that_have_begun_are_stored_before_anything_is_released() {
+    let server = Server::plain().await;
+    let (proxy, other) = (Proxy::start(server.address()), client_of(&server).await);
+    let ours = client([proxy.endpoint()]).await;
+    let (kv, lock, lease) =
+        (ours.kv(), ours.lock("k", TTL).await.expect("lock"), ours.lease(TTL).await.expect("lease"));
+    let [saved, restored] = ["saved", "restored"].map(|name| ours.config_source(name).expect("a source"));
+    let (document, restored) = (
+        Document::from_yaml("port: 1").expect("YAML"),
+        restored.with_history(HistoryOptions::default()).expect("valid"),
+    );
+    restored.save(&document).await.expect("save");
+    restored.save(&Document::from_yaml("port: 2").expect("YAML")).await.expect("save");
+    kv.put("/deleted", "").await.expect("put");
+    // A rollback takes several round trips, so that it still runs when the other writes have ended.
+    proxy.delay(Duration::from_millis(20));
+    let writes = async {
+        tokio::try_join!(
+            kv.put("/put", "").map_ok(drop),
+            kv.put_under("/leased", "", lease.id()).map_ok(drop),
+            kv.delete("/deleted").map_ok(drop),
+            kv.commit(Txn::new().then(Op::put("/txn", ""))).map_ok(drop),
+            lock.put("/guarded", "").map_ok(drop),
+            saved.save(&document).map_ok(drop),
+            restored.rollback(None).map_ok(drop),
+        )
+    };
+    let (written, refused, closed) =
+        tokio::join!(biased; Box::pin(writes), kv.put_under("/refused", "", 12345), ours.close());
+    written.expect("all have begun");
+    closed.expect("close");
+    assert_eq!(refused.expect_err("no such lease").kind(), ErrorKind::NotFound, "etcd's answer is passed on");
+    for (key, exists) in [("/put", true), ("/txn", true), ("/guarded", true), ("/deleted", false), ("/leased", false)] {
+        assert_eq!(other.kv().get(key).await.expect("get").is_some(), exists, "{key}");
+    }
+    for name in ["saved", "restored"] {
+        let stored = other.config_source(name).expect("a source").load().await.expect("load");
+        assert_eq!(stored.nested(), document.nested(), "{name}");
+    }
+    assert!(other.try_lock("k", TTL).await.expect("try_lock").is_some());
 }
 
 #[tokio::test]

@@ -189,24 +189,24 @@ async fn a_bare_rollback_refuses_what_it_would_have_to_guess_and_names_a_target(
         let before = stored(&client).await;
         expect_error(kind, source.load_version(None).await);
         let error = expect_error(kind, source.rollback(None).await).to_string();
-        assert!(error.contains(&format!("try a rollback to {advice}")), "{error}");
+        assert!(error.contains(advice), "{error}");
         assert_eq!(stored(&client).await, before);
     };
     for value in [1, 2] {
         source.save(&document_with_leaves(1, value)).await.expect("save");
     }
     source.rollback(None).await.expect("rollback");
-    assert_refused(ErrorKind::Conflict, "version 2").await;
+    assert_refused(ErrorKind::Conflict, "to list the versions, try `history`").await;
 
     source.save(&document_with_leaves(1, 4)).await.expect("save");
     let unrecorded = no_history.save(&document_with_leaves(1, 5)).await.expect("save");
-    assert_refused(ErrorKind::Conflict, "version 4").await;
+    assert_refused(ErrorKind::Conflict, "try a rollback to version 4").await;
 
     source.forget_history().await.expect("forget");
-    assert_refused(ErrorKind::NotFound, &format!("revision {}", unrecorded - 1)).await;
+    assert_refused(ErrorKind::NotFound, &format!("try a rollback to revision {}", unrecorded - 1)).await;
     // This changes nothing, and records version 1 as `changed by others`. It has replaced more than nothing.
     source.save(&document_with_leaves(1, 5)).await.expect("save");
-    assert_refused(ErrorKind::NotFound, "revision").await;
+    assert_refused(ErrorKind::NotFound, "try a rollback to revision").await;
 }
 
 #[tokio::test]

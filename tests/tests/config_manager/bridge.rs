@@ -18,7 +18,7 @@ async fn accept(engine: &Engine<Arc<str>>, candidate: Candidate<Arc<str>>) {
 async fn a_document_that_is_accepted_late_does_not_replace_a_newer_one() {
     let directory = Directory::with("port: 1");
     let defaults = Document::from_json(r#"{"port": 80}"#).expect("JSON");
-    let setup = Setup { name: "app".to_owned(), path: directory.path(), defaults, ..Setup::default() };
+    let setup = Setup { name: "app".to_owned(), path: Some(directory.path()), defaults, ..Setup::default() };
     let engine = Engine::new(setup, Arc::from("the defaults")).expect("an engine");
     let older = engine.read().await.expect("read");
     directory.write("port: 2");

@@ -21,6 +21,12 @@ async fn lazy_client(endpoint: &str, cache: &Path) -> Client {
     Client::connect(ClientConfig::new([endpoint]).lazy(true).cache_dir(cache)).await.expect("connect")
 }
 
+/// As [`lazy_client`], for which a silent etcd fails soon.
+async fn impatient_client(endpoint: &str, cache: &Path) -> Client {
+    let config = ClientConfig::new([endpoint]).lazy(true).cache_dir(cache).request_timeout(SHORT_TIMEOUT / 2);
+    Client::connect(config).await.expect("connect")
+}
+
 fn etcd_manager(client: &Client) -> Manager<Settings> {
     manager(settings("a", 80)).source(client.config_source("app").expect("a source"))
 }
@@ -55,7 +61,7 @@ async fn a_program_that_restarts_while_etcd_is_frozen_serves_with_yesterdays_con
     make_a_day_old(cache.path());
 
     server.freeze();
-    let client = lazy_client(&server.endpoint(), cache.path()).await;
+    let client = impatient_client(&server.endpoint(), cache.path()).await;
     let (manager, view) = (etcd_manager(&client), client.service_view("billing").expect("a view"));
     let reported = HandlerCalls::of(&manager);
     let started = async { tokio::join!(manager.start_watch(), view.wait_synced(1)) };
@@ -111,17 +117,18 @@ async fn a_refused_configuration_is_not_what_the_next_start_starts_with() {
 }
 
 #[tokio::test]
-async fn a_short_job_gets_each_change_from_a_distant_etcd() {
+async fn each_start_gets_the_newest_values_of_a_distant_etcd() {
     let server = Server::plain().await;
     let (cache, proxy) = (tempfile::tempdir().expect("a directory"), Proxy::start(server.address()));
     let direct = client_of(&server).await;
-    for (value, has_manager) in [(80, false), (81, false), (82, true), (83, true)] {
+    for (value, call) in [(80, "load"), (81, "load"), (82, "read"), (83, "read"), (84, "start_watch")] {
         direct.kv().put(format!("{PREFIX}server.port"), value.to_string()).await.expect("put");
         let client = lazy_client(&proxy.endpoint(), cache.path()).await;
-        let source = client.config_source("app").expect("a source");
-        let port = match has_manager {
-            true => Some(etcd_manager(&client).read().await.expect("read").server.port.into()),
-            false => source.load().await.expect("load").get("server.port").and_then(|port| port.as_i64()),
+        let (source, manager) = (client.config_source("app").expect("a source"), etcd_manager(&client));
+        let port = match call {
+            "load" => source.load().await.expect("load").get("server.port").and_then(|port| port.as_i64()),
+            "read" => Some(manager.read().await.expect("read").server.port.into()),
+            _ => manager.start_watch().await.map(|()| Some(manager.get().server.port.into())).expect("watch"),
         };
         assert_eq!(port, Some(value));
         client.close().await.expect("close");
@@ -182,18 +189,17 @@ async fn a_source_starts_with_its_last_document_and_follows_a_deletion() {
 }
 
 #[tokio::test]
-async fn a_manager_whose_overlay_was_empty_starts_at_once_and_reports_that_etcd_did_not_answer() {
+async fn a_manager_whose_overlay_was_empty_starts_and_reports_that_etcd_did_not_answer() {
     let server = Server::plain().await;
-    let (cache, config_dir) = (tempfile::tempdir().expect("a directory"), tempfile::tempdir().expect("a directory"));
-    let with_overlay = |client: &Client| {
-        manager(settings("a", 80)).path(config_dir.path()).overlay(client.config_source("app").expect("a source"))
-    };
+    let cache = tempfile::tempdir().expect("a directory");
+    let with_overlay =
+        |client: &Client| manager(settings("a", 80)).overlay(client.config_source("app").expect("a source"));
     let client = lazy_client(&server.endpoint(), cache.path()).await;
     with_overlay(&client).read().await.expect("read");
     client.close().await.expect("close");
 
     server.freeze();
-    let manager = with_overlay(&lazy_client(&server.endpoint(), cache.path()).await);
+    let manager = with_overlay(&impatient_client(&server.endpoint(), cache.path()).await);
     tokio::time::timeout(SHORT_TIMEOUT, manager.start_watch()).await.expect("at once").expect("watch");
     assert!(manager.last_error().is_some());
     server.thaw();

@@ -48,7 +48,7 @@ async fn until_current(manager: &Manager<Settings>, port: u16) {
 #[tokio::test]
 async fn a_source_without_a_poll_interval_is_loaded_again_after_a_failure_and_after_notify() {
     let (directory, (source, mut store)) = (Directory::empty(), Store::new());
-    let manager = manager(settings("a", 80)).path(directory.path()).overlay(source.clone().optional(true));
+    let manager = manager(settings("a", 80)).source(directory.optional_file()).overlay(source.clone().optional(true));
     tokio::join!(manager.start_watch(), store.fail()).0.expect("started without the overlay");
     store.fail().await;
     store.answer_with_port(1).await;
@@ -80,8 +80,12 @@ async fn a_load_that_hangs_shows_in_age_and_last_error_before_its_timeout() {
 async fn a_required_value_is_unavailable_while_its_source_is_and_malformed_otherwise() {
     let (directory, (source, mut store)) = (Directory::empty(), Store::new());
     let fields = Some(vec![Field { path: vec!["password".to_owned()], is_required: true, ..Field::default() }]);
-    let setup =
-        Setup { path: directory.path(), overlays: vec![Arc::new(source.optional(true))], fields, ..Setup::default() };
+    let setup = Setup {
+        source: Some(Arc::new(directory.optional_file())),
+        overlays: vec![Arc::new(source.optional(true))],
+        fields,
+        ..Setup::default()
+    };
     let engine = Engine::new(setup, ()).expect("an engine");
     // `read` returns a candidate: a merged configuration that the program must still accept or refuse.
     let error = tokio::join!(engine.read(), store.fail()).0.expect("a candidate").refuse("no password");

@@ -1,4 +1,4 @@
-//! A watching manager keeps the values of a deleted base or directory, says so, and refuses writes that would reset them.
+//! A watching manager keeps the values of a deleted base or required file, says so, and refuses writes that would reset them.
 
 use std::fs;
 use std::time::Duration;
@@ -30,9 +30,10 @@ async fn assert_kept_after(manager: &Manager<Settings>, delete: impl AsyncFnOnce
 }
 
 #[tokio::test]
-async fn a_deleted_file_is_a_problem_until_a_read_applies_the_deletion() {
+async fn a_deleted_optional_file_is_a_problem_until_a_read_applies_the_deletion() {
     let directory = Directory::with("server: {port: 1}");
-    let (manager, file) = (manager(settings("a", 80)).path(directory.path()), directory.path().join("app.yaml"));
+    let (manager, file) =
+        (manager(settings("a", 80)).source(directory.optional_file()), directory.path().join("app.yaml"));
     assert_kept_after(&manager, async || fs::remove_file(&file).expect("removed")).await;
     assert!(!file.exists());
     assert_eq!(*manager.read().await.expect("read"), settings("a", 80));
@@ -56,10 +57,10 @@ async fn a_deleted_configuration_is_a_problem_until_it_is_stored_again() {
 }
 
 #[tokio::test]
-async fn a_file_keeps_its_values_while_a_read_would_refuse_its_path() {
-    for (from, to, why) in [("etc", "old", "no directory"), ("etc/app.yaml", "etc/app.yml", "rename it")] {
+async fn a_required_file_keeps_its_values_while_it_is_missing() {
+    for (from, to) in [("etc", "old"), ("etc/app.yaml", "etc/old")] {
         for is_overlay in [true, false] {
-            let root = Directory::empty();
+            let root = Directory::with("{}");
             let path = |name: &str| root.path().join(name);
             fs::create_dir(path("etc")).expect("a directory");
             fs::write(path("etc/app.yaml"), "server: {port: 1}").expect("written");
@@ -75,7 +76,8 @@ async fn a_file_keeps_its_values_while_a_read_would_refuse_its_path() {
 
             fs::rename(path(from), path(to)).expect("renamed");
             let reported = calls.next().await;
-            assert!(reported.contains(why), "{reported}");
+            assert!(reported.contains("still apply") && !reported.contains("`read`"), "{reported}");
+            assert_eq!(manager.read().await.expect_err("read").kind(), ErrorKind::NotFound);
             assert_eq!(manager.update(|_| settings("b", 2)).await.expect_err("update").kind(), ErrorKind::NotFound);
             assert_eq!(manager.last_error().expect("a problem").kind(), ErrorKind::NotFound);
             assert_eq!(*manager.get(), settings("a", 2));
@@ -85,4 +87,21 @@ async fn a_file_keeps_its_values_while_a_read_would_refuse_its_path() {
             calls.assert_no_more();
         }
     }
+}
+
+#[tokio::test]
+async fn an_update_fails_while_a_watch_keeps_the_values_of_a_blank_overlay() {
+    let (base, overlay) = (Directory::with("host: b"), Directory::with("server: {port: 1}"));
+    let manager = manager(settings("a", 80)).path(base.path()).overlay(overlay.optional_file());
+    let calls = HandlerCalls::of(&manager);
+    manager.start_watch().await.expect("watch");
+    assert_eq!(calls.next().await, "80 -> 1");
+    overlay.write("");
+    assert!(calls.next().await.contains("the file is empty"));
+    let update = || manager.update(|old| Settings { host: "c".to_owned(), ..old.clone() });
+    assert_eq!(update().await.expect_err("its values are kept").kind(), ErrorKind::NotFound);
+    assert!(*manager.get() == settings("b", 1) && manager.last_error().is_some());
+    overlay.write("{}");
+    assert_eq!(calls.next().await, "1 -> 80");
+    assert_eq!(*update().await.expect("nothing is kept"), settings("c", 80));
 }

@@ -85,13 +85,13 @@ async fn the_same_variant_keeps_the_defaults_that_the_file_does_not_have() {
 async fn a_program_can_write_another_variant() {
     let directory = Directory::empty();
     let settings = |store, other| BTreeMap::from([("store".to_owned(), store), ("other".to_owned(), other)]);
-    let manager = || Manager::new("app", settings(disk(), disk())).path(directory.path());
+    let manager = || Manager::new("app", settings(disk(), disk())).source(directory.optional_file());
     let written = || settings(Store::Memory { size: 5 }, disk());
     manager().update(|_| written()).await.expect("update");
     assert_eq!(*manager().read().await.expect("read"), written());
 
     let directory = Directory::empty();
-    let manager = || Manager::new("app", BTreeMap::from([("at".to_owned(), file())])).path(directory.path());
+    let manager = || Manager::new("app", BTreeMap::from([("at".to_owned(), file())])).source(directory.optional_file());
     let written = || BTreeMap::from([("at".to_owned(), Target::Server { url: "b".to_owned(), retries: 3 })]);
     manager().update(|_| written()).await.expect("update");
     assert_eq!(*manager().read().await.expect("read"), written());
@@ -130,7 +130,7 @@ async fn another_variant_is_stored_with_the_values_that_the_former_one_had_too()
         for stored in [None, Some("{}"), Some("at: {unknown: 1}")] {
             let directory = stored.map_or_else(Directory::empty, Directory::with);
             let at = |value| BTreeMap::from([("at".to_owned(), value)]);
-            let manager = || Manager::new("app", at(default())).path(directory.path());
+            let manager = || Manager::new("app", at(default())).source(directory.optional_file());
             manager().update(|_| at(other())).await.expect("update");
             assert_eq!(*manager().read().await.expect("read"), at(other()), "{stored:?}");
         }

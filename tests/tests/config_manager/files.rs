@@ -4,13 +4,15 @@ use std::fs;
 use std::io::Write;
 use std::os::unix::fs::symlink;
 use std::path::{Path, PathBuf};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use gocore_etcd_core::config::{ConfigChange, FileSource, Source, SourceWatch};
 use gocore_etcd_core::{ErrorKind, Result};
 use gocore_etcd_tests::fixtures::poll_repeatedly;
-use gocore_etcd_tests::needs;
+use gocore_etcd_tests::{eventually, needs};
 use tempfile::TempDir;
+
+use crate::fixtures::{Directory, HandlerCalls, WAIT_TIMEOUT, manager, settings};
 
 /// Less than the 10 s after which the file is checked without a notification.
 const NOTIFICATION_TIMEOUT: Duration = Duration::from_secs(7);
@@ -163,15 +165,25 @@ async fn a_cancelled_next_loses_no_change() {
 }
 
 #[tokio::test]
-async fn a_file_is_not_read_for_a_second_while_its_writer_has_it_open() {
+async fn a_file_is_not_applied_while_its_writer_has_it_open_and_that_is_reported() {
     needs!(Linux);
-    let mut watched = watched_file();
-    watched.expect_port(1).await;
-    let started = Instant::now();
-    let mut writer = fs::File::create(watched.path("etc/app.yaml")).expect("opened");
-    writer.write_all(b"port: 2\n").expect("written");
+    let directory = Directory::with("server: {port: 1}");
+    let manager = manager(settings("a", 80)).path(directory.path());
+    let calls = HandlerCalls::of(&manager);
+    manager.start_watch().await.expect("watch");
+    assert_eq!(calls.next().await, "80 -> 1");
+    // The watch has begun once it applies this.
+    directory.write("server: {port: 2}");
+    assert_eq!(calls.next().await, "1 -> 2");
+
+    let mut writer = fs::File::create(directory.path().join("app.yaml")).expect("opened");
+    writer.write_all(b"host: b\n").expect("written");
     let mode = writer.metadata().expect("its mode").permissions();
     writer.set_permissions(mode).expect("a change of the mode, which does not end the wait");
-    watched.expect_port(2).await;
-    assert!(started.elapsed() >= Duration::from_secs(1));
+    let problem = eventually(WAIT_TIMEOUT, "the writer is reported", async || manager.last_error()).await;
+    assert!(problem.to_string().contains("keeps the file open"), "{problem}");
+    writer.write_all(b"server: {port: 3}\n").expect("written");
+    drop(writer);
+    assert_eq!(calls.next().await, "2 -> 3");
+    assert!(manager.last_error().is_none());
 }

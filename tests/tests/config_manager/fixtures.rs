@@ -4,7 +4,7 @@ use std::fs;
 use std::path::PathBuf;
 use std::sync::mpsc;
 
-use gocore_etcd_core::config::Manager;
+use gocore_etcd_core::config::{FileSource, Manager};
 use serde::{Deserialize, Serialize};
 use tempfile::TempDir;
 
@@ -50,6 +50,11 @@ impl Directory {
 
     pub(crate) fn path(&self) -> PathBuf {
         self.0.path().to_path_buf()
+    }
+
+    /// The file, for a manager that starts without it.
+    pub(crate) fn optional_file(&self) -> FileSource {
+        FileSource::new(self.0.path(), "app").expect("a source").optional(true)
     }
 
     pub(crate) fn write(&self, content: &str) {

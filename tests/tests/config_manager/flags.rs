@@ -25,7 +25,7 @@ async fn given_flags_override_what_is_stored_and_are_never_written() {
 async fn a_value_that_the_type_or_the_validator_refuses_names_its_flag() {
     let directory = Directory::empty();
     for port in ["70000", "0"] {
-        let manager = manager(settings("a", 80)).path(directory.path());
+        let manager = manager(settings("a", 80)).source(directory.optional_file());
         manager.parse_args(["--host=b", "--server.port", port], &FlagOptions::new()).expect("an integer");
         let error = manager.read().await.expect_err("refused");
         assert_eq!(error.kind(), ErrorKind::InvalidArgument);
@@ -57,7 +57,7 @@ async fn the_type_of_a_field_decides_what_its_flag_takes() {
     }
     let directory = Directory::empty();
     let manager = Manager::new("app", Settings { timeout: 5.0, tls: None, gzip: None, name: None });
-    let manager = manager.path(directory.path());
+    let manager = manager.source(directory.optional_file());
     let args = ["--timeout", "2.5", "--tls", "input", "--gzip", "false", "--name", "true"];
     assert_eq!(manager.parse_args(args, &FlagOptions::new()).expect("valid").rest, ["input"]);
     let expected = Settings { timeout: 2.5, tls: Some(true), gzip: Some(false), name: Some("true".into()) };

@@ -8,7 +8,7 @@ use crate::fixtures::Directory;
 async fn a_refusal_leaves_no_error_if_the_repair_was_applied_meanwhile() {
     for is_repaired in [true, false] {
         let directory = Directory::with("port: 0");
-        let setup = Setup { name: "app".into(), path: directory.path(), ..Setup::default() };
+        let setup = Setup { name: "app".into(), path: Some(directory.path()), ..Setup::default() };
         let engine = Engine::new(setup, ()).expect("an engine");
         let wrong = engine.read().await.expect("a candidate");
         directory.write("port: 1");

@@ -144,7 +144,7 @@ impl SourceWatch for OneChangeWatch {
 #[tokio::test]
 async fn a_read_that_fails_during_a_watch_does_not_set_last_error() {
     let (directory, overlay) = (Directory::empty(), Overlay::default());
-    let manager = manager(settings("a", 80)).path(directory.path()).overlay(overlay.clone());
+    let manager = manager(settings("a", 80)).source(directory.optional_file()).overlay(overlay.clone());
     let reported = HandlerCalls::of(&manager);
     overlay.0.store(true, Ordering::Relaxed);
     manager.read().await.expect("read");
@@ -198,7 +198,7 @@ async fn no_change_is_missed_between_reading_and_watching() {
 #[tokio::test]
 async fn handlers_are_called_in_order_and_one_that_panics_or_writes_disturbs_no_other() {
     let directory = Directory::empty();
-    let manager = Arc::new(manager(settings("a", 1)).path(directory.path()));
+    let manager = Arc::new(manager(settings("a", 1)).source(directory.optional_file()));
     manager.on_change(|_, _| panic!("a bug in the program"));
     let (writer, runtime) = (Arc::downgrade(&manager), tokio::runtime::Handle::current());
     manager.on_change(move |_, new| {
@@ -263,7 +263,7 @@ async fn an_invalid_name_or_a_panicking_validator_is_refused_and_the_defaults_ap
     assert_eq!(*manager.get(), settings("a", 80));
     let panics = Arc::new(AtomicBool::new(true));
     let directory = Directory::empty();
-    let manager = Manager::new("app", settings("a", 80)).path(directory.path()).validate({
+    let manager = Manager::new("app", settings("a", 80)).source(directory.optional_file()).validate({
         let panics = Arc::clone(&panics);
         move |_| if panics.load(Ordering::Relaxed) { panic!("a bug in the program") } else { Ok::<_, String>(()) }
     });
@@ -287,7 +287,7 @@ async fn an_update_keeps_what_others_have_changed_since_the_last_read() {
 #[tokio::test]
 async fn defaults_are_not_saved_if_the_option_is_off() {
     let directory = Directory::empty();
-    let manager = manager(settings("a", 80)).path(directory.path()).save_defaults(false);
+    let manager = manager(settings("a", 80)).source(directory.optional_file()).save_defaults(false);
     manager.start_watch().await.expect("watch");
     assert_eq!(std::fs::read_dir(directory.path()).expect("a directory").count(), 0);
     manager.update(|_| settings("a", 81)).await.expect("update");

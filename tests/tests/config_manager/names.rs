@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use gocore_etcd_core::ErrorKind;
-use gocore_etcd_core::config::{Document, FileSource, Manager};
+use gocore_etcd_core::config::{Document, Manager};
 use gocore_etcd_tests::Log;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
@@ -37,7 +37,7 @@ fn manager<T>(defaults: T, base: &Directory, overlay: &Directory) -> Manager<T>
 where
     T: Serialize + DeserializeOwned + Send + Sync + 'static,
 {
-    Manager::new("app", defaults).path(base.path()).overlay(FileSource::new(overlay.path(), "app").expect("a source"))
+    Manager::new("app", defaults).path(base.path()).overlay(overlay.optional_file())
 }
 
 #[track_caller]

@@ -74,11 +74,11 @@ async fn the_file_is_still_watched_when_the_client_of_its_overlay_was_closed() {
 }
 
 #[tokio::test]
-async fn a_truncated_overlay_keeps_its_values_until_it_is_written_or_deleted() {
+async fn a_truncated_optional_overlay_keeps_its_values_until_it_is_written_or_deleted() {
     for next in [Some("{}"), None] {
         let (base, overlay) = (Directory::with("server: {port: 1}"), Directory::with("server: {port: 2}"));
         let manager = manager(settings("a", 80)).path(base.path());
-        let manager = manager.overlay(FileSource::new(overlay.path(), "app").expect("a source"));
+        let manager = manager.overlay(overlay.optional_file());
         manager.start_watch().await.expect("it starts");
         let reported = HandlerCalls::of(&manager);
         overlay.write("");

@@ -22,15 +22,16 @@ async fn warnings_of_two_reads(manager: Manager<Settings>) -> Vec<String> {
 }
 
 #[tokio::test]
-async fn a_program_does_not_start_beside_the_file_that_was_meant() {
+async fn the_error_for_a_missing_file_names_the_one_that_was_meant() {
     for (name, meant) in [("app", "app.yml"), ("app.yaml", "app.yaml"), ("app.v2", "app.v2.yml")] {
         let directory = tempfile::tempdir().expect("a directory");
         fs::write(directory.path().join(meant), "port: 2").expect("written");
-        for saves in [false, true] {
-            let error = manager(name).path(directory.path()).save_defaults(saves).read().await.expect_err("a mistake");
-            let is_named = error.to_string().contains(&format!("/{meant} is not read"));
-            assert!(error.kind() == ErrorKind::NotFound && is_named, "{error}");
-        }
+        let error = manager(name).path(directory.path()).read().await.expect_err("a mistake");
+        let hint = format!("/{meant} is not read");
+        assert!(error.kind() == ErrorKind::NotFound && error.to_string().contains(&hint), "{error}");
+        let optional = FileSource::new(directory.path(), name).expect("a source").optional(true);
+        let warnings = warnings_of_two_reads(manager(name).source(optional)).await;
+        assert!(matches!(&warnings[..], [one] if one.contains(&hint)), "{warnings:?}");
         fs::write(directory.path().join(format!("{name}.yaml")), "port: 3").expect("written");
         assert_eq!(warnings_of_two_reads(manager(name).path(directory.path())).await, [""; 0]);
     }
@@ -41,7 +42,7 @@ async fn a_json_file_is_named_once_at_each_start_until_ours_has_values() {
     let directory = tempfile::tempdir().expect("a directory");
     let start = |saves| warnings_of_two_reads(manager("app").path(directory.path()).save_defaults(saves));
     fs::write(directory.path().join("app.json"), "{}").expect("written");
-    for saves in [false, true, false] {
+    for saves in [true, false] {
         let warnings = start(saves).await;
         assert!(matches!(&warnings[..], [one] if one.contains("/app.json is not read")), "{warnings:?}");
     }

@@ -30,7 +30,7 @@ async fn only_that_value_changes_and_it_keeps_its_stored_name() {
 async fn items_and_names_with_dots_are_found_in_the_defaults() {
     let base = Directory::empty();
     let defaults = json!({"servers": [{"port": 1}, {"port": 2}], "levels": {"org.app": "info"}, "other": 1});
-    let manager = Manager::new("app", defaults).path(base.path());
+    let manager = Manager::new("app", defaults).source(base.optional_file());
     manager.unset("other").await.expect("unset");
     assert!(!base.path().join("app.yaml").exists());
     manager.set("servers[1].port", 3).await.expect("an item");

@@ -37,7 +37,7 @@ async fn a_read_stores_nothing_so_the_next_release_gets_its_own_defaults() {
     let client = client_of(&server).await;
     for port in [80, 81] {
         let in_etcd = manager(settings("a", port)).source(client.config_source("app").expect("a source"));
-        for release in [in_etcd, manager(settings("a", port)).path(directory.path())] {
+        for release in [in_etcd, manager(settings("a", port)).source(directory.optional_file())] {
             assert_eq!(release.read().await.expect("read").server.port, port);
         }
     }
@@ -94,21 +94,39 @@ async fn an_overlay_without_a_document_counts_as_reached_after_an_outage() {
 }
 
 #[tokio::test]
-async fn a_missing_directory_fails_the_start_and_is_not_created() {
-    let directory = Directory::empty();
-    let missing = directory.path().join("ect");
-    let overlay = FileSource::new(&missing, "app").expect("a source");
-    let as_overlay = manager(settings("a", 80)).path(directory.path()).overlay(overlay);
-    for manager in [manager(settings("a", 80)).path(&missing), as_overlay] {
-        let errors =
-            [manager.read().await.err(), manager.start_watch().await.err(), manager.set("host", "b").await.err()];
-        for error in errors.map(|error| error.expect("no directory")) {
-            let is_named = |part: &&str| error.to_string().contains(part);
-            let parts = [missing.to_str().expect("UTF-8"), "`optional`", "`save_defaults`"];
-            assert!(error.kind() == ErrorKind::NotFound && parts.iter().all(is_named), "{error}");
+async fn a_named_file_that_is_missing_fails_the_start_and_is_not_created() {
+    let (directory, empty) = (Directory::with("{}"), Directory::empty());
+    for (missing, why) in [(empty.path().join("ect"), "no directory"), (empty.path(), "no such file")] {
+        let file = || FileSource::new(&missing, "app").expect("a source");
+        let new = || manager(settings("a", 80));
+        for manager in [new().path(&missing), new().source(file()), new().path(directory.path()).overlay(file())] {
+            let errors =
+                [manager.read().await.err(), manager.start_watch().await.err(), manager.set("host", "b").await.err()];
+            for error in errors.map(|error| error.expect(why)) {
+                let is_named = |part: &&str| error.to_string().contains(part);
+                let parts = [missing.to_str().expect("UTF-8"), why, "optional=True"];
+                assert!(error.kind() == ErrorKind::NotFound && parts.iter().all(is_named), "{error}");
+            }
         }
     }
-    assert!(!missing.exists());
+    assert_eq!(fs::read_dir(empty.path()).expect("a directory").count(), 0);
+}
+
+#[tokio::test]
+async fn an_empty_path_names_the_file_and_no_path_does_not() {
+    manager(settings("a", 80)).read().await.expect("the file is not named");
+    let error = manager(settings("a", 80)).path("").read().await.expect_err("the file is named");
+    assert_eq!(error.kind(), ErrorKind::NotFound, "{error}");
+}
+
+#[tokio::test]
+async fn a_read_can_wait_for_its_overlay() {
+    let Outage { manager, proxy, .. } = &Outage::start().await;
+    let end_of_outage = async {
+        eventually(WAIT_TIMEOUT, "a failed attempt", async || manager.last_error()).await;
+        proxy.end_fault();
+    };
+    assert_eq!(tokio::join!(manager.read_when_available(), end_of_outage).0.expect("read").server.port, 2);
 }
 
 #[tokio::test]

@@ -29,7 +29,7 @@ struct Database {
 }
 
 fn unread<T: DeserializeOwned + Send + Sync + 'static>(directory: &Directory) -> Manager<T, Unread> {
-    Manager::<T>::without_defaults("app").path(directory.path()).environment(true)
+    Manager::<T>::without_defaults("app").source(directory.optional_file()).environment(true)
 }
 
 fn in_etcd(client: &Client) -> Manager<Settings, Unread> {

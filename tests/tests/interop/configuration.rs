@@ -193,12 +193,21 @@ async fn empty_configuration(setup: Setup) {
     expect_change(&mut second, "greeting file, port 81", "greeting file, port 80").await;
 }
 
-/// A program starts with an empty directory and nothing in etcd, and then follows a document that has only one value.
+/// A program starts without values in its file or in etcd, and then follows a document that has only one value.
 async fn first_start(setup: Setup) {
     let dir = tempfile::tempdir().expect("a directory");
+    let file = dir.path().join("app.yaml");
+    // The Go package creates the file.
+    if !is_go(setup.second) {
+        fs::write(&file, "{}").expect("written");
+    }
     let (mut first, mut second) = (setup.start(setup.first).await, setup.start(setup.second).await);
     request(&mut second, json!({"do": "configure", "name": "app", "path": dir.path()}), "configured").await;
-    assert_eq!(dir.path().join("app.yaml").exists(), is_go(setup.second), "only the Go package saves its defaults");
+    assert_eq!(
+        fs::read_to_string(&file).expect("read") != "{}",
+        is_go(setup.second),
+        "only the Go package saves its defaults"
+    );
     until_idle(&mut second).await;
     save(&mut first, r#"{"port": 81}"#).await;
     while second.expect("changed", WAIT_TIMEOUT).await.body["new"] != "greeting hello, port 81" {}

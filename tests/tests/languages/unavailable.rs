@@ -21,10 +21,13 @@ async fn a_killed_program_in_each_language_starts_from_its_cache_while_etcd_is_u
     let document = Document::from_json(r#"{"port": 81}"#).expect("a document");
     client.config_source("shop").expect("a source").save(&document).await.expect("save");
 
+    let settings = tempfile::tempdir().expect("a directory");
+    std::fs::write(settings.path().join("shop.yaml"), "{}").expect("written");
+
     let run = async |program: &Program, cache: &Path| {
         let mut agent = program.start_with_cache("/go-core", &[proxy.endpoint()], cache);
         agent.expect("connected", WAIT_TIMEOUT).await;
-        send(&mut agent, json!({"do": "configure", "name": "shop", "path": cache}));
+        send(&mut agent, json!({"do": "configure", "name": "shop", "path": settings.path()}));
         assert_eq!(agent.expect("configured", WAIT_TIMEOUT).await.body["settings"], "greeting hello, port 81");
         send(&mut agent, json!({"do": "pick", "name": "shop"}));
         assert_eq!(agent.expect("picked", WAIT_TIMEOUT).await.body["address"], "10.0.0.5:80");

@@ -111,6 +111,7 @@ impl Restart<'_> {
     /// Whether a program that has just started has the configuration and an instance to call.
     async fn is_serving(&mut self, worker: usize, port: u16) -> Result<bool> {
         let path = self.environment.cache.path();
+        std::fs::write(path.join(format!("{NAME}.yaml")), "{}")?;
         self.workers.worker(worker).send(json!({"do": "configure", "name": NAME, "path": path}))?;
         let configured = self.workers.worker(worker).expect_event("configured").await?;
         // Skip the first change, from the defaults to the values that were read.

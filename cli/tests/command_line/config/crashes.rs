@@ -88,6 +88,7 @@ async fn a_value_that_kills_supervised_programs_at_once_or_later_is_undone() {
     let scenario = async |fatal_delay: u64, flags: &[&str]| {
         let (shell, folder) = (Shell::open().await, tempfile::tempdir().unwrap());
         shell.config(&["set", "app", "port", "81"], 0).await;
+        std::fs::write(folder.path().join("app.yaml"), "{}").unwrap();
         let _supervisor = supervise(&shell, &programs.available, folder.path(), fatal_delay);
         shell.until_reports("app", count as u64).await;
 

@@ -46,16 +46,22 @@ async fn a_wrong_import_is_undone_byte_for_byte_after_a_compaction() {
     let (before, folder) = (stored().await, tempfile::tempdir().unwrap());
     let file = folder.path().join("wrong.yaml").display().to_string();
     fs::write(&file, "other: 1\n").unwrap();
-    assert!(shell.config(&["import", "app", &file, "--dry-run"], 0).await.out.contains("-zip: 01234\n+other: 1\n"));
+    assert!(
+        shell
+            .config(&["import", "app", &file, "--dry-run", "--show-values"], 0)
+            .await
+            .out
+            .contains("-zip: 01234\n+other: 1\n")
+    );
     assert_eq!(stored().await, before);
     let import = shell.config(&["import", "app", &file, "-m", "by mistake"], 0).await;
     assert!(import.err.contains("config forget app"), "{import:?}");
     let revision = kv.put("/other", "").await.unwrap();
     server.client().await.kv_client().compact(revision, None).await.unwrap();
 
-    assert!(shell.config(&["diff", "app", "--version", "1"], 1).await.out.contains("+zip: 01234\n"));
+    assert!(shell.config(&["diff", "app", "--version", "1", "--show-values"], 1).await.out.contains("+zip: 01234\n"));
     shell.config(&["diff", "app", "--version", "2"], 0).await;
-    assert!(shell.config(&["rollback", "app", "--dry-run"], 0).await.out.contains("-other: 1\n"));
+    assert!(shell.config(&["rollback", "app", "--dry-run", "--show-values"], 0).await.out.contains("-other: 1\n"));
     shell.config(&["rollback", "app", "7"], EXIT_NOT_FOUND).await;
     assert!(!shell.config(&["rollback", "app"], 0).await.err.contains("forget"));
     assert_eq!(stored().await, before);
@@ -157,23 +163,24 @@ async fn a_rollback_refuses_unrecorded_changes_and_a_rollback_and_names_the_comm
     let stored = async || shell.config(&["get", "app"], 0).await.out;
     shell.config(&["set", "app", "a", "1"], 0).await;
     shell.config(&["set", "app", "b", "2", "--no-history"], 0).await;
-    for (before, after) in [("a: 1\nb: 2\n", "a: 1\n"), ("a: 1\n", "a: 1\nb: 2\n")] {
+    // After a rollback, the only version that it could name is the one that was just undone.
+    for (before, suggested) in [("a: 1\nb: 2\n", "rollback"), ("a: 1\n", "history")] {
         let previewed = shell.config(&["rollback", "app", "--dry-run"], EXIT_CONFLICT).await;
         let refused = shell.config(&["rollback", "app"], EXIT_CONFLICT).await;
         assert_eq!(suggested_command(&previewed.err), suggested_command(&refused.err));
-        assert_eq!(stored().await, before);
+        assert_eq!((stored().await.as_str(), suggested_command(&refused.err)[0]), (before, suggested));
         shell.config(&suggested_command(&refused.err), 0).await;
-        assert_eq!(stored().await, after);
+        assert_eq!(stored().await, "a: 1\n");
     }
-    shell.config(&["rollback", "app", "--if-version", "4"], 0).await;
-    assert_eq!(stored().await, "a: 1\n");
+    shell.config(&["rollback", "app", "--if-version", "3"], 0).await;
+    assert_eq!(stored().await, "a: 1\nb: 2\n");
 }
 
 #[tokio::test]
 async fn a_rollback_undoes_the_first_change() {
     let shell = Shell::open().await;
     shell.config(&["set", "app", "a", "1"], 0).await;
-    assert!(shell.config(&["rollback", "app", "--dry-run"], 0).await.out.contains("-a: 1\n"));
+    assert!(shell.config(&["rollback", "app", "--dry-run"], 0).await.out.contains("-a: "));
     shell.config(&["rollback", "app"], 0).await;
     assert_eq!(shell.config(&["get", "app", "--json"], 0).await.out, "{}\n");
 }

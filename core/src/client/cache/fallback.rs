@@ -69,7 +69,7 @@ impl CacheFallback {
     }
 
     /// Waits until etcd's response is late. That is enough for a caller whose watch will catch up.
-    pub(crate) fn overdue(&self) -> impl Future<Output = ()> + Send + use<> {
+    fn overdue(&self) -> impl Future<Output = ()> + Send + use<> {
         let deadlines = self.due;
         async move {
             for due in deadlines {

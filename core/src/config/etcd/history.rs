@@ -20,9 +20,9 @@ pub(crate) use self::copy::fuzz;
 use self::log::Log;
 pub use self::log::{ConfigVersion, HistoryOptions, version_with_digest};
 pub(super) use self::record::HistoryRecorder;
-pub use self::target::RollbackTarget;
 pub(super) use self::target::Suggest;
 use self::target::suggest_in_words;
+pub use self::target::{RollbackAdvice, RollbackTarget};
 
 mod conditions;
 mod copy;
@@ -158,7 +158,8 @@ impl EtcdSource {
     /// Returns whether there was a history.
     pub(super) async fn delete_history(&self) -> Result<bool> {
         self.recorder.remember_log(None);
-        let deleted = self.kv("config.forget_history").delete(Range::prefix(self.recorder.keys.prefix())).await;
+        let deleted =
+            self.kv_for_write("config.forget_history").delete(Range::prefix(self.recorder.keys.prefix())).await;
         Ok(deleted.map_err(|error| self.recorder.name_permission("readwrite", error))? > 0)
     }
 
@@ -180,7 +181,7 @@ impl EtcdSource {
         const OP: &str = "config.rollback";
         target.check(OP)?;
         self.recorder.check_history_message(OP)?;
-        let kv = self.kv(OP);
+        let kv = self.kv_for_write(OP);
         let current = match revision {
             Some(revision) => self.stored_at(&kv, revision).await?,
             None => super::read(&kv, &self.prefix, 0).await?,

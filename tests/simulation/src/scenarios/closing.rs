@@ -1,11 +1,12 @@
-//! A leader closes its client while its work is in a long computation, and another client waits.
+//! A leader closes its client while its work is in a long computation, its writes are in flight, and another client
+//! waits.
 
 use std::ops::ControlFlow;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use gocore_etcd_core::{Client, ErrorKind, Leadership};
+use gocore_etcd_core::{Client, ErrorKind, Leadership, Lock};
 use tokio::sync::mpsc;
 use tokio::time::{Instant, sleep, timeout};
 
@@ -17,6 +18,7 @@ use crate::world::{World, report_violation};
 use crate::{faults, random, trace};
 
 const KEY: &str = "chair";
+const LAST_STATE: &str = "/state/";
 /// How long a handover takes without faults.
 const HANDOVER_TIME: Duration = Duration::from_millis(500);
 
@@ -48,13 +50,16 @@ pub(super) async fn run(world: World) {
     sleep(random::millis(1..200)).await;
 
     let lease_end = Instant::now() + leadership.remaining();
-    for _ in 0..random::number(1..3) {
-        let closed = assert_returns_within(CLOSE_TIMEOUT, "close", alice.close()).await;
-        trace!("alice has closed her client: {closed:?}");
-        if closed.is_err() && !has_faults {
-            report_violation(format!("etcd is healthy, but close has failed: {closed:?}"));
+    let closing = async {
+        for _ in 0..random::number(1..3) {
+            let closed = assert_returns_within(CLOSE_TIMEOUT, "close", alice.close()).await;
+            trace!("alice has closed her client: {closed:?}");
+            if closed.is_err() && !has_faults {
+                report_violation(format!("etcd is healthy, but close has failed: {closed:?}"));
+            }
         }
-    }
+    };
+    tokio::join!(biased; write_last_state(&world, &alice, &plain_lock, has_faults), closing);
     if !has_faults && !matches!(timeout(HANDOVER_TIME, bob.lock("x", ttl)).await, Ok(Ok(_))) {
         report_violation("alice has closed her client, but her lock without work is not free".to_owned());
     }
@@ -73,8 +78,35 @@ pub(super) async fn run(world: World) {
     }
     sleep(SETTLING_TIME).await;
     logins::assert_possible(&world, [&bob]).await;
+    world.cluster.delete_below(LAST_STATE);
     bob.close().await.expect("etcd is healthy");
     leftovers::assert_none_after_ttl(&world).await;
+}
+
+/// Begins writes at its first poll, which closing lets finish. The write that follows them is refused.
+async fn write_last_state(world: &World, client: &Client, lock: &Lock, has_faults: bool) {
+    let (kv, key) = (client.kv(), |name: &str| format!("{LAST_STATE}{name}"));
+    let writes = async { tokio::join!(biased; kv.put(key("plain"), "1"), lock.put(key("guarded"), "1")) };
+    let (plain, guarded) = assert_returns_within(CLOSE_TIMEOUT, "a write before close", writes).await;
+    trace!("the last writes of alice have ended: {plain:?}, {guarded:?}");
+    for (name, result) in [("plain", plain), ("guarded", guarded)] {
+        let is_stored = world.cluster.version(&key(name)) > 0;
+        let is_right = match &result {
+            Ok(_) => is_stored,
+            Err(error) => has_faults && (error.maybe_applied() || !is_stored),
+        };
+        if !is_right {
+            report_violation(format!(
+                "the {name} write began before close, but ends with {result:?} (stored: {is_stored})"
+            ));
+        }
+    }
+    // Closing has begun by now, also if both have failed at once.
+    sleep(Duration::from_millis(1)).await;
+    let late = kv.put(key("late"), "1").await;
+    if !late.as_ref().is_err_and(|error| error.kind() == ErrorKind::Closed && !error.maybe_applied()) {
+        report_violation(format!("a write began after close, but ends with {late:?}"));
+    }
 }
 
 /// Leads with work that returns when it sees that it must stop.

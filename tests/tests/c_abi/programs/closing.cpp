@@ -1,4 +1,4 @@
-// Each way of closing keeps a leadership while its work runs, and the log names mistakes that look right.
+// Each way of closing finishes writes and keeps a leadership while its work runs, and the log names mistakes that look right.
 // The C++ classes only call the C functions.
 
 #include "check.hpp"
@@ -33,6 +33,28 @@ static void test_closing_waits(etcd::Config config, const etcd::Client &other, W
         client->close_async({}, [](const etcd::Error &) {});
     client.reset();
     CHECK(checked.count() == 1 && !other.leader("closing"));
+}
+
+static void test_closing_finishes_writes(etcd::Config config, const etcd::Client &other, Way way, bool dispatch)
+{
+    config.dispatch = dispatch;
+    Counter stored;
+    std::optional<etcd::Client> client = etcd::Client::connect(config);
+    const auto count = [&](int64_t, const etcd::Error &error) {
+        CHECK(!error);
+        stored.add();
+    };
+    const auto lock = client->lock("writes");
+    for (int number = 0; number < 50; ++number) {
+        client->kv().put_async(other.key({"last", std::to_string(number)}), "stopped", {}, count);
+        lock.put_async(other.key({"last", "guarded", std::to_string(number)}), "stopped", {}, count);
+    }
+    if (way == Way::close)
+        client->close();
+    if (way == Way::close_async)
+        client->close_async({}, [](const etcd::Error &) {});
+    client.reset();
+    CHECK(stored.count() == 100 && other.kv().get(other.key({"last", "guarded", "49"})));
 }
 
 static void test_work_that_closes(const etcd::Client &client, const etcd::Client &other)
@@ -93,13 +115,14 @@ static void test_close_ends_the_connections(const etcd::Config &config)
 static void pass_over_files()
 {
     etcd::ConfigManagerSettings settings;
-    settings.path = (std::filesystem::temp_directory_path() / "settings-XXXXXX").string();
-    CHECK(mkdtemp(settings.path.data()) != nullptr);
+    std::string directory = (std::filesystem::temp_directory_path() / "settings-XXXXXX").string();
+    CHECK(mkdtemp(directory.data()) != nullptr);
+    settings.path = directory;
     settings.defaults = R"({"port": 1})";
-    std::ofstream(settings.path + "/config.yaml") << "port: 1";
-    std::ofstream(settings.path + "/config.yml") << "port: 2";
+    std::ofstream(directory + "/config.yaml") << "port: 1";
+    std::ofstream(directory + "/config.yml") << "port: 2";
     etcd::ConfigManager::create(settings).read();
-    std::filesystem::remove_all(settings.path);
+    std::filesystem::remove_all(directory);
 }
 
 int main(int, char **argv)
@@ -114,8 +137,10 @@ int main(int, char **argv)
     test_close_ends_the_connections(config);
     const auto other = etcd::Client::connect(config);
     for (const Way way : {Way::close, Way::close_async, Way::destructor})
-        for (const bool dispatch : {false, true})
+        for (const bool dispatch : {false, true}) {
             test_closing_waits(config, other, way, dispatch);
+            test_closing_finishes_writes(config, other, way, dispatch);
+        }
     test_work_that_closes(etcd::Client::connect(config), other);
     test_work_that_outlasts_the_wait(etcd::Client::connect(config), other);
     CHECK(warnings.nth(0).find("/elections/slow") != std::string::npos);

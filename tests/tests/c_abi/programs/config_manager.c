@@ -51,6 +51,13 @@ static gocore_etcd_config_manager_settings settings_of(const char *directory)
     return settings;
 }
 
+/* Creates a directory whose file has no values. */
+static const char *with_empty_file(char *directory)
+{
+    write_file(fresh_directory(directory), "app", "{}\n");
+    return directory;
+}
+
 static gocore_etcd_config_manager *new_manager(const gocore_etcd_config_manager_settings *settings)
 {
     gocore_etcd_config_manager *manager;
@@ -113,7 +120,7 @@ static void test_read_and_write(void)
     remove_directory(directory, "app");
 }
 
-/* A directory must exist unless its file is optional. A read stores nothing. */
+/* A file must exist unless it is optional. A read stores nothing. */
 static void test_missing_directory(void)
 {
     char directory[200], missing[220];
@@ -160,7 +167,7 @@ static void sets_nothing(void *user_data, const char *json, gocore_etcd_config_d
 static void test_update(void)
 {
     char directory[200];
-    gocore_etcd_config_manager_settings settings = settings_of(fresh_directory(directory));
+    gocore_etcd_config_manager_settings settings = settings_of(with_empty_file(directory));
     gocore_etcd_config_source *file = open_file(directory, "app"), *rival_source = file;
     gocore_etcd_config_manager *manager;
     char *origins;
@@ -199,7 +206,7 @@ static void test_update(void)
 static void test_watch(gocore_etcd_client *client)
 {
     char directory[200];
-    gocore_etcd_config_manager_settings settings = settings_of(fresh_directory(directory));
+    gocore_etcd_config_manager_settings settings = settings_of(with_empty_file(directory));
     gocore_etcd_config_source *overlay = open_source(client, "overlay");
     const gocore_etcd_config_source *overlays[] = {overlay};
     gocore_etcd_config_manager *manager;
@@ -248,7 +255,7 @@ static void increment_port_async(void *user_data, const char *json, gocore_etcd_
 static void test_async_calls(void)
 {
     char directory[200];
-    gocore_etcd_config_manager_settings settings = settings_of(fresh_directory(directory));
+    gocore_etcd_config_manager_settings settings = settings_of(with_empty_file(directory));
     gocore_etcd_config_manager *manager = new_manager(&settings);
 
 #define SET_PORT(json) gocore_etcd_config_manager_set_async(manager, "port", json, NULL, 0, on_done, &done, on_free, &err)
@@ -287,7 +294,7 @@ static void frees_its_manager(void *user_data, const char *old_json, const char 
 static void test_free_inside_a_callback(void)
 {
     char directory[200];
-    gocore_etcd_config_manager_settings settings = settings_of(fresh_directory(directory));
+    gocore_etcd_config_manager_settings settings = settings_of(with_empty_file(directory));
     gocore_etcd_subscription *subscription;
     manager_to_free = new_manager(&settings);
     EXPECT(OK, gocore_etcd_config_manager_start_watch(manager_to_free, 0, &err));

@@ -19,6 +19,7 @@ public:
         const auto name = "gocore-etcd-" + std::to_string(getpid()) + "-" + std::to_string(++count);
         path_ = std::filesystem::temp_directory_path() / name;
         std::filesystem::create_directory(path_);
+        write("{}");
     }
     ~Directory() { std::filesystem::remove_all(path_); }
     std::string path() const { return path_.string(); }
@@ -46,6 +47,16 @@ static etcd::ConfigManagerSettings settings_of(const Directory &directory)
         return {};
     };
     return settings;
+}
+
+static void test_only_a_named_file_must_exist()
+{
+    etcd::ConfigManagerSettings settings;
+    settings.name = "no-such-file";
+    etcd::ConfigManager::create(settings).read();
+    settings.path = "";
+    etcd::Error error;
+    CHECK(!etcd::ConfigManager::create(settings).read({}, error) && error.status() == GOCORE_ETCD_STATUS_NOT_FOUND);
 }
 
 static void test_read_and_write()
@@ -115,13 +126,13 @@ static void test_start_with_last_accepted(char **argv)
 {
     const Directory directory;
     etcd::Config config = config_of(argv);
-    config.cache_dir = settings_of(directory).path;
+    config.cache_dir = directory.path();
     for (const char *stored : {R"({"port": 81})", R"({"port": 1})"}) {
         const auto client = etcd::Client::connect(config);
         const auto source = client.config_source("last-accepted");
         source.save(stored);
         auto settings = settings_of(directory);
-        settings.path.clear();
+        settings.path.reset();
         settings.source = &source;
         settings.start_with_last_accepted = true;
         const auto manager = etcd::ConfigManager::create(settings);
@@ -147,7 +158,7 @@ static void test_reports(const etcd::Client &client)
     const Directory directory;
     const auto source = client.config_source("reported");
     auto settings = settings_of(directory);
-    settings.path.clear();
+    settings.path.reset();
     settings.source = &source;
     settings.report = true;
     source.save(R"({"port": 0})");
@@ -183,8 +194,10 @@ static void test_reports(const etcd::Client &client)
 static void a_read_saves_the_defaults_only_if_the_program_asks()
 {
     const Directory directory;
+    std::filesystem::remove(directory.path() + "/app.yaml");
     auto settings = settings_of(directory);
-    etcd::ConfigManager::create(settings).read();
+    etcd::Error error;
+    CHECK(!etcd::ConfigManager::create(settings).read({}, error));
     CHECK(std::filesystem::is_empty(directory.path()));
     settings.save_defaults = true;
     etcd::ConfigManager::create(settings).read();
@@ -371,6 +384,7 @@ static void one_value_is_set_repaired_and_removed()
 int main(int argc, char **argv)
 {
     CHECK(argc > 1);
+    test_only_a_named_file_must_exist();
     test_read_and_write();
     test_start_with_last_accepted(argv);
     a_read_saves_the_defaults_only_if_the_program_asks();

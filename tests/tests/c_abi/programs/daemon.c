@@ -54,6 +54,7 @@ static gocore_etcd_config_manager *read_settings(gocore_etcd_client *client, con
         EXPECT(OK, gocore_etcd_config_source_open(client, "daemon", NULL, &source, &err));
     settings.source = source;
     settings.path = directory;
+    settings.save_defaults = directory != NULL;
     settings.defaults = "{\"port\": 1}";
     EXPECT(OK, gocore_etcd_config_manager_new(&settings, NULL, NULL, NULL, &manager, &err));
     EXPECT(OK, gocore_etcd_config_manager_read(manager, 0, &err));

@@ -273,7 +273,7 @@ static int32_t load_unavailable(void *user_data, gocore_etcd_config_draft *draft
     return GOCORE_ETCD_STATUS_UNAVAILABLE;
 }
 
-static void test_closing_ends_a_start_that_waits_for_its_base(char **argv)
+static void test_closing_ends_a_start_that_waits_for_its_base(char **argv, enum function function)
 {
     gocore_etcd_client *client = connect_to(argv);
     gocore_etcd_config_custom_source custom = GOCORE_ETCD_CONFIG_CUSTOM_SOURCE_INIT;
@@ -293,8 +293,8 @@ static void test_closing_ends_a_start_that_waits_for_its_base(char **argv)
     settings.overlays = overlays;
     settings.overlays_len = 1;
     EXPECT(OK, gocore_etcd_config_manager_new(&settings, NULL, NULL, NULL, &manager, &err));
-    EXPECT(OK, gocore_etcd_config_manager_start_watch_async(manager, GOCORE_ETCD_WAIT_FOREVER, on_done, &done, on_free,
-                                                            &err));
+    EXPECT(OK, (function == READ ? gocore_etcd_config_manager_read_async : gocore_etcd_config_manager_start_watch_async)(
+                   manager, GOCORE_ETCD_WAIT_FOREVER, on_done, &done, on_free, &err));
     wait_for_calls(&loads, 2);
     /* Lets the read of the overlay finish. While that is in flight, its own CLOSED ends the call. */
     usleep(200000);
@@ -316,7 +316,8 @@ int main(int argc, char **argv)
     test_healthy(argv[1]);
     test_outage();
     test_closed();
-    test_closing_ends_a_start_that_waits_for_its_base(argv);
+    test_closing_ends_a_start_that_waits_for_its_base(argv, READ);
+    test_closing_ends_a_start_that_waits_for_its_base(argv, START_WATCH);
     close_and_free(direct);
     return 0;
 }

@@ -33,6 +33,7 @@ static gocore_etcd_config_manager *start_manager(gocore_etcd_client *client, con
         EXPECT(OK, gocore_etcd_config_source_open(client, "plugin", NULL, &source, &err));
     settings.source = source;
     settings.path = directory;
+    settings.save_defaults = directory != NULL;
     settings.defaults = "{\"port\": 1}";
     freed = 0;
     EXPECT(OK, gocore_etcd_config_manager_new(&settings, accepts, client, free_slowly, &manager, &err));

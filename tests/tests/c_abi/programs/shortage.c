@@ -178,6 +178,7 @@ static void *run(void *arguments)
     EXPECT(OK, gocore_etcd_discovery_view(client, "shop", &view, &err));
     EXPECT(OK, gocore_etcd_config_source_open(client, "app", NULL, &overlay, &err));
     settings.name = "app", settings.path = argv[2], settings.defaults = "{\"file\": 0, \"etcd\": 0}";
+    settings.save_defaults = 1;
     settings.overlays = (const gocore_etcd_config_source *const *)&overlay, settings.overlays_len = 1;
     EXPECT(OK, gocore_etcd_config_manager_new(&settings, NULL, NULL, NULL, &manager, &err));
     EXPECT(OK, gocore_etcd_config_manager_start_watch(manager, 0, &err));

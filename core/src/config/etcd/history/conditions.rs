@@ -52,7 +52,7 @@ impl EtcdSource {
             _ => EarlierState::new(RollbackTarget::Revision(before.revision), (*before.leaves).clone()),
         };
         let (leaves, action) = earlier.into_save(OP)?;
-        let kv = self.kv(OP);
+        let kv = self.kv_for_write(OP);
         let mut undone = self.replace_if_unchanged(&kv, &saved.after, leaves.clone(), &action).await?;
         if undone.is_none() {
             // A later save may have been undone.

@@ -80,6 +80,27 @@ async fn the_wait_for_a_writer_ends_when_it_closes_the_file() {
     eventually(WAIT_TIMEOUT, "the close is noticed", async || (!waits()).then_some(())).await;
 }
 
+#[cfg(target_os = "linux")]
+#[tokio::test]
+async fn a_file_that_stays_open_is_read_after_a_long_pause() {
+    use std::io::Write;
+
+    use gocore_etcd_tests::eventually;
+    use gocore_etcd_tests::fixtures::WAIT_TIMEOUT;
+
+    let directory = tempfile::tempdir().unwrap();
+    let mut watch = FileWatch::new(FileSource::new(directory.path(), "app").unwrap());
+    watch.next().await.unwrap();
+    let mut writer = std::fs::File::create(directory.path().join("app.yaml")).unwrap();
+    writer.write_all(b"port: 1").unwrap();
+    let is_noticed = async || watch.notifications.is_being_written().then_some(());
+    eventually(WAIT_TIMEOUT, "the write is noticed", is_noticed).await;
+    tokio::time::pause();
+    let written_at = Instant::now();
+    assert!(watch.next().await.unwrap().document.is_some());
+    assert!(written_at.elapsed() >= READ_INTERVAL);
+}
+
 #[tokio::test]
 async fn a_managers_watch_reports_the_same_content_again_only_if_the_manager_has_seen_another() {
     let directory = tempfile::tempdir().unwrap();
