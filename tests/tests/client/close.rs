@@ -7,7 +7,7 @@ use futures_util::TryFutureExt;
 use gocore_etcd_core::config::{Document, HistoryOptions};
 use gocore_etcd_core::{Client, ClientConfig, Descriptor, Error, ErrorKind, Op, Range, RegisterOptions, Txn};
 use gocore_etcd_tests::fixtures::{is_pending_for_a_while, keys, without_timers};
-use gocore_etcd_tests::{Proxy, Server, eventually};
+use gocore_etcd_tests::{Log, Proxy, Server, eventually};
 use tokio::io::AsyncReadExt;
 use tokio::net::TcpListener;
 use tokio::runtime::Handle;
@@ -123,6 +123,20 @@ async fn the_writes_that_have_begun_are_stored_before_anything_is_released() {
         assert_eq!(stored.nested(), document.nested(), "{name}");
     }
     assert!(other.try_lock("k", TTL).await.expect("try_lock").is_some());
+}
+
+#[tokio::test]
+async fn a_write_that_still_waits_for_its_login_does_not_fail_closing() {
+    let server = Server::plain().await;
+    let (proxy, log) = (Proxy::start(server.address()), Log::capture("warn"));
+    proxy.refuse();
+    let config = ClientConfig::new([proxy.endpoint()]).user("ann", "hush").lazy(true);
+    let client = Client::connect(config).await.expect("connect");
+    let kv = client.kv();
+    let (put, closed) = tokio::join!(biased; kv.put("/k", "v"), client.close());
+    closed.expect("there was nothing to release");
+    assert_closed(put.expect_err("etcd cannot be reached"));
+    assert_eq!(log.lines(&["no longer waits for writes"]).len(), 1);
 }
 
 #[tokio::test]

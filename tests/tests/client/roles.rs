@@ -120,7 +120,7 @@ async fn each_documented_role_is_sufficient_and_minimal() {
         auth.user_grant_role(role.as_str(), role.as_str()).await.expect("granted");
         let config = ClientConfig::new([server.endpoint()]).prefix(PREFIX).user(&role, "secret");
         let client = connect_with(config.clone()).await;
-        perform_task(&role, &client).await.unwrap_or_else(|error| panic!("{role}: {error}"));
+        Box::pin(perform_task(&role, &client)).await.unwrap_or_else(|error| panic!("{role}: {error}"));
         if role != "billing-operators" {
             let refused =
                 client.config_source("api").expect("source").history().await.expect_err("old values are secret");
@@ -136,7 +136,7 @@ async fn each_documented_role_is_sufficient_and_minimal() {
                     auth.role_grant_permission(role.as_str(), weaker_permission).await.expect("granted");
                 }
                 let client = connect_with(config.clone()).await;
-                let refused = perform_task(&role, &client).await.expect_err("the permission was needed");
+                let refused = Box::pin(perform_task(&role, &client)).await.expect_err("the permission was needed");
                 assert_eq!(refused.kind(), ErrorKind::PermissionDenied, "{role} without {grant:?}: {refused}");
                 auth.role_grant_permission(role.as_str(), grant.permission()).await.expect("granted again");
                 // Closing now also deletes the keys for which the permission was missing.

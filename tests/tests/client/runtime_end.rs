@@ -55,7 +55,7 @@ fn the_calls_the_status_and_the_log_of_a_client_name_the_runtime() {
 #[test]
 fn the_last_error_of_a_manager_names_the_runtime_until_it_watches_again() {
     let directory = tempfile::tempdir().expect("a directory");
-    let manager = Manager::new("app", json!({"port": 1})).path(directory.path());
+    let manager = Manager::new("app", json!({"port": 1})).path(directory.path()).save_defaults(true);
     runtime().block_on(manager.start_watch()).expect("watch");
     assert!(manager.last_error().expect("an error").to_string().contains("runtime"));
     let lasting = runtime();

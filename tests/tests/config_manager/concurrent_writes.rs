@@ -139,7 +139,8 @@ async fn many_sets_of_one_manager_do_not_compete() {
 #[tokio::test]
 async fn a_write_goes_on_while_the_validator_of_an_earlier_one_waits_for_it() {
     let base = Directory::with("port: 1");
-    let engine = Engine::new(Setup { name: "app".into(), path: Some(base.path()), ..Setup::default() }, ()).expect("valid");
+    let engine =
+        Engine::new(Setup { name: "app".into(), path: Some(base.path()), ..Setup::default() }, ()).expect("valid");
     let _in_validation = engine.update(/* waits_for_turn */ true).await.expect("a candidate");
     tokio::time::timeout(WAIT_TIMEOUT, engine.update(/* waits_for_turn */ true))
         .await

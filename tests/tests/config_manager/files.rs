@@ -182,8 +182,13 @@ async fn a_file_is_not_applied_while_its_writer_has_it_open_and_that_is_reported
     writer.set_permissions(mode).expect("a change of the mode, which does not end the wait");
     let problem = eventually(WAIT_TIMEOUT, "the writer is reported", async || manager.last_error()).await;
     assert!(problem.to_string().contains("keeps the file open"), "{problem}");
-    writer.write_all(b"server: {port: 3}\n").expect("written");
-    drop(writer);
+    let rest = async move {
+        // Places the race: a set that did not wait would have replaced the file by now.
+        tokio::time::sleep(Duration::from_millis(300)).await;
+        writer.write_all(b"server: {port: 3}\n").expect("written");
+    };
+    let set = tokio::join!(manager.set("host", "c"), rest).0.expect("set");
+    assert_eq!(*set, settings("c", 3));
     assert_eq!(calls.next().await, "2 -> 3");
-    assert!(manager.last_error().is_none());
+    eventually(WAIT_TIMEOUT, "the problem ends", async || manager.last_error().is_none().then_some(())).await;
 }

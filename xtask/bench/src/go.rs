@@ -42,7 +42,7 @@ const MEASURE_TIME: Duration = Duration::from_secs(10);
 
 /// Runs this process as the one that uses our library.
 pub(crate) async fn run_worker(prefix: &str, endpoints: &str) -> Result<()> {
-    ours::run(deployment::client_config(endpoints)?.prefix(prefix)).await
+    Box::pin(ours::run(deployment::client_config(endpoints)?.prefix(prefix))).await
 }
 
 /// `library` replaces the C library that this would build.

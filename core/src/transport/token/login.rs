@@ -2,10 +2,11 @@
 //!
 //! Each caller gets a task, and these take turns. The first logs in, and the others find the new token. They do not
 //! share a failure, because a later one may have a new password. A task whose caller has left gives up its place in the
-//! queue, but finishes a login that it has begun.
+//! queue, but finishes a login that it has begun, unless closing has given up the write that needed it.
 
 use std::sync::Arc;
 
+use futures_util::FutureExt;
 use tokio::sync::{MutexGuard, oneshot};
 
 use super::{AuthOutcome, Login, Refusal, TokenVersion, Tokens};
@@ -49,6 +50,7 @@ impl Tokens {
                 let tokens = Arc::clone(self);
                 let own_tasks = tasks.clone();
                 let authenticate = authenticate.clone();
+                let may_be_for_write = closing && tasks.awaits_writes();
                 let renewal = async move {
                     let turn = tokio::select! {
                         biased;
@@ -58,7 +60,12 @@ impl Tokens {
                         () = reply.closed() => return,
                     };
                     let renewed = match turn {
-                        Ok(Some(turn)) => tokens.log_in(op, turn, authenticate).await,
+                        Ok(Some(turn)) => tokio::select! {
+                            biased;
+                            renewed = tokens.log_in(op, turn, authenticate) => renewed,
+                            // Closing would otherwise wait for the login of a write that it has given up.
+                            () = own_tasks.writes_ended().then(|()| reply.closed()), if may_be_for_write => return,
+                        },
                         Ok(None) => Ok(()),
                         Err(error) => Err(error),
                     };

@@ -45,16 +45,23 @@ static void test_closing_finishes_writes(etcd::Config config, const etcd::Client
         stored.add();
     };
     const auto lock = client->lock("writes");
-    for (int number = 0; number < 50; ++number) {
-        client->kv().put_async(other.key({"last", std::to_string(number)}), "stopped", {}, count);
-        lock.put_async(other.key({"last", "guarded", std::to_string(number)}), "stopped", {}, count);
-    }
+    // The second write of each key waits for the first.
+    for (const char *state : {"stopping", "stopped"})
+        for (int number = 0; number < 25; ++number) {
+            client->kv().put_async(other.key({"last", std::to_string(number)}), state, {}, count);
+            lock.put_async(other.key({"last", "guarded", std::to_string(number)}), state, {}, count);
+        }
     if (way == Way::close)
         client->close();
     if (way == Way::close_async)
         client->close_async({}, [](const etcd::Error &) {});
     client.reset();
-    CHECK(stored.count() == 100 && other.kv().get(other.key({"last", "guarded", "49"})));
+    // The destructor runs no handler that the program dispatches.
+    CHECK(dispatch || stored.count() == 100);
+    CHECK(other.kv().get(other.key({"last", "24"}))->value == "stopped");
+    CHECK(other.kv().get(other.key({"last", "guarded", "24"}))->value == "stopped");
+    other.kv().put(other.key({"last", "24"}), "running");
+    other.kv().put(other.key({"last", "guarded", "24"}), "running");
 }
 
 static void test_work_that_closes(const etcd::Client &client, const etcd::Client &other)
