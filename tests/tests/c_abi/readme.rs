@@ -3,19 +3,17 @@
 use std::path::PathBuf;
 use std::process::Command;
 
-use etcd_client::{AlarmAction, AlarmType};
+use etcd_client::{AlarmAction, AlarmType, GetOptions};
 use gocore_etcd_tests::documents::Block;
 use gocore_etcd_tests::{Server, documents};
 
 use crate::fixtures::{compile_with, has_cplusplus, run, write_source};
 
-/// The keys that the first program of each language leaves in etcd.
-const WRITTEN_KEYS: [&str; 2] = ["/apps/billing/cleanup/last", "/apps/billing/config/api/server.port"];
-
 /// The first program in C is an example, so `examples.rs` runs that one.
 pub(crate) async fn assert_first_program_has_written(server: &Server) {
-    for key in WRITTEN_KEYS {
-        let written = server.client().await.kv_client().get(key, None).await.expect("get");
+    for key in ["/apps/billing/cleanup/last", "/apps/billing/config/api/"] {
+        let with_prefix = GetOptions::new().with_prefix();
+        let written = server.client().await.kv_client().get(key, Some(with_prefix)).await.expect("get");
         assert_eq!(written.kvs().len(), 1, "{key}");
     }
 }

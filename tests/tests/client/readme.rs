@@ -21,7 +21,7 @@ async fn the_first_program_locks_registers_and_saves_and_fails_if_etcd_refuses_t
     ENDPOINT.set(server.endpoint()).expect("once");
     billing().await.expect("it does its work");
     let etcd = server.client().await;
-    for (key, value) in [("cleanup/last", "done"), ("config/api/server.port", "8080")] {
+    for (key, value) in [("cleanup/last", "done"), ("config/api/workers", "8")] {
         let written = etcd.kv_client().get(format!("/apps/billing/{key}"), None).await.expect("get");
         assert_eq!(written.kvs()[0].value(), value.as_bytes(), "{key}");
     }

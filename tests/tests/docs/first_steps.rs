@@ -68,13 +68,13 @@ async fn run_first_programs(clone: &Path) -> String {
     let (_etcd, address) = start(logged(&format!("{} --port {port}", step("cargo xtask etcd")))).await;
     assert_eq!(address, format!("127.0.0.1:{port}"));
     save_program(&clone.join("first.py"), "python", &address);
-    assert_eq!(run("cargo xtask python"), "10.0.0.5:8080\n");
+    assert_eq!(run("cargo xtask python").lines().next(), Some("Settings(workers=4)"));
 
     save_program(&clone.join("watch.c"), "c", &address);
     run("cargo xtask install --profile dev");
     run("cc ");
     let (mut watch, settings) = start(logged(&step("./watch"))).await;
-    assert_eq!(settings, r#"{"server":{"port":8080}}"#);
+    assert_eq!(settings, r#"{"workers":8}"#);
     // Waiting closes its input.
     assert!(watch.wait().await.expect("it ran").success());
     messages()

@@ -26,7 +26,7 @@ fn documents() -> Vec<PathBuf> {
         .filter(|name| name.extension().is_some_and(|extension| extension == "md") && name != Path::new("README.md"));
     let beside_code = ["core", "examples", "tests", "tests/simulation", "xtask/bench", "xtask/release"]
         .map(|dir| Path::new(dir).join("README.md"));
-    documents::all().into_iter().chain(top).chain(beside_code).collect()
+    documents::all().into_iter().chain(top).chain(beside_code).chain(["xtask/bench/results.md".into()]).collect()
 }
 
 /// The anchors that GitHub gives to a document's headings. If an anchor exists already, it adds a number: `c`, `c-1`.

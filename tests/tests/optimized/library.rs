@@ -19,7 +19,7 @@ const TESTS: [&str; 3] = [
     "programs::everything_works_again_after_a_shortage_of_threads_and_one_of_descriptors",
 ];
 
-/// About a fifth more than the size with `dist` in docs/performance.md.
+/// About a fifth more than the size with `dist` in xtask/bench/results.md.
 const MAX_STATIC_PROGRAM_BYTES: u64 = 7_100_000;
 
 fn build(profile: &str) -> Library {
