@@ -1,4 +1,4 @@
-//! Writes the programs of docs/rust.md to a file that guide.rs includes.
+//! Writes the Rust programs of docs/rust.md and docs/lifecycle.md to a file that guide.rs includes.
 
 use std::path::PathBuf;
 use std::{env, fs};
@@ -7,10 +7,12 @@ use std::{env, fs};
 const TESTED_ELSEWHERE: &str = "crypto_providers";
 
 fn main() {
-    let page = "../../docs/rust.md";
-    println!("cargo::rerun-if-changed={page}");
+    let pages = ["../../docs/rust.md", "../../docs/lifecycle.md"].map(|page| {
+        println!("cargo::rerun-if-changed={page}");
+        fs::read_to_string(page).expect("the page")
+    });
     let (mut modules, mut calls) = (String::new(), String::new());
-    for section in fs::read_to_string(page).expect("the page").split("\n##") {
+    for section in pages.iter().flat_map(|page| page.split("\n##")) {
         let heading = section.lines().next().unwrap_or_default().trim_start_matches(['#', ' ']);
         let name = heading.to_lowercase().replace(' ', "_").replace('\'', "");
         // A second program in a section would repeat the name of its module, which does not compile.
@@ -28,7 +30,7 @@ fn main() {
             calls += &format!("{name:?} => {name}::start(),\n");
         }
     }
-    let unknown = r#"_ => anyhow::bail!("docs/rust.md has no program in a section {section}"),"#;
+    let unknown = r#"_ => anyhow::bail!("the manual has no program in a section {section}"),"#;
     let run = format!("fn run(section: &str) -> anyhow::Result<()> {{ match section {{\n{calls}{unknown}\n}} }}");
     let out = PathBuf::from(env::var_os("OUT_DIR").expect("cargo sets it"));
     fs::write(out.join("guide.rs"), modules + &run).expect("OUT_DIR is writable");

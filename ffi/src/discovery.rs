@@ -173,7 +173,7 @@ pub type gocore_etcd_service_callback =
 ///
 /// Applying the events in order gives the list of instances, also across outages. For a slow callback, or after a
 /// compaction, they may be only the differences between two lists. After a restore of etcd without `--bump-revision
-/// --mark-compacted`, the list can stay wrong: restart the program. See "No missed changes" in docs/errors.md.
+/// --mark-compacted`, the list can stay wrong: restart the program. See "No missed changes" in docs/guarantees.md.
 ///
 /// Writing an instance again without a change gives no event.
 ///

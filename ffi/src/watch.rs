@@ -29,7 +29,7 @@ pub type gocore_etcd_kv_watch_callback =
 ///
 /// For a slow callback or after a compaction, the watch can report only the newest change of each key, or a new
 /// snapshot. After a restore without `--bump-revision --mark-compacted`, it can keep wrong data without a sign. See "No
-/// missed changes" in docs/errors.md.
+/// missed changes" in docs/guarantees.md.
 ///
 /// `options` may be NULL: then it is this one key. Its fields `scope`, `end`, `start_revision`, `prev_kv`, `no_put`,
 /// `no_delete`, `lossless` and `no_snapshot` can be used for watching.

@@ -15,9 +15,10 @@ nav:
       - Start: [getting-started.md, installing.md, concepts.md, connecting.md]
       - Guides:
           [keys.md, locks.md, jobs.md, elections.md, services.md, settings.md, configuration.md, command-line.md, testing.md, recipes.md]
-      - In production: [troubleshooting.md, errors.md, deployment.md, monitoring.md, performance.md]
+      - In production: [guarantees.md, lifecycle.md, rollout.md, troubleshooting.md, deployment.md, monitoring.md, performance.md]
       - Languages: [python.md, python-hosts.md, c-and-cpp.md, rust.md, other-languages.md]
-      - Background: [comparison.md, migrating.md, python-etcd3.md, settings-rules.md, storage-format.md]
+      - Reference: [client-options.md, errors.md, settings-rules.md, storage-format.md]
+      - Other libraries: [comparison.md, migrating.md, python-etcd3.md]
 
 theme:
   name: material

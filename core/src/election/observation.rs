@@ -49,7 +49,7 @@ impl Observation {
     ///
     /// Leaders are returned in the order in which they led, but some may be skipped if the caller was slow or etcd was
     /// unavailable. A restore from a backup can break the order, or leave the observer with a wrong leader. See "No
-    /// missed changes" in `docs/errors.md`.
+    /// missed changes" in `docs/guarantees.md`.
     ///
     /// The call waits indefinitely, also while etcd is unavailable.
     ///

@@ -232,7 +232,7 @@ impl Kv {
     /// The watch returns a snapshot, then each change once, in order, also across lost connections. For a slow consumer
     /// or after a compaction, it can return only the newest change of each key, or a new snapshot. After a restore
     /// without `--bump-revision --mark-compacted`, it can keep wrong data without a sign. See "No missed changes" in
-    /// `docs/errors.md`.
+    /// `docs/guarantees.md`.
     ///
     /// A client usually notices such a restore too: after a lost connection, it checks that etcd still has the newest
     /// put that any of its watches has seen. It can overlook a restore that has undone none of these puts, for example

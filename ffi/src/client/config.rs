@@ -96,7 +96,7 @@ pub struct gocore_etcd_client_config {
     pub close_timeout_ms: i64,
     /// A directory in which the client keeps the last known instances of services and the last known configurations. If
     /// etcd does not answer a client with `lazy` in time, service views, configuration sources and managers begin with
-    /// them. A leading "~/" is the home directory. NULL: none. See "Starting without etcd" in docs/connecting.md.
+    /// them. A leading "~/" is the home directory. NULL: none. See "Starting without etcd" in docs/lifecycle.md.
     pub cache_dir: *const c_char,
     /// A file with the user's password, in place of `password`. Line breaks at its end are ignored. It is read for each
     /// login, so the password can change while the client runs. NULL: none. See "Passwords" in docs/connecting.md.

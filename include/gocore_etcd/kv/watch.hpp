@@ -37,7 +37,7 @@ public:
     ///
     /// For a slow handler or after a compaction, the watch can report only the newest change of each key, or a new
     /// snapshot. After a restore without `--bump-revision --mark-compacted`, it can keep wrong data without a sign. See
-    /// "No missed changes" in docs/errors.md.
+    /// "No missed changes" in docs/guarantees.md.
     template <typename Handler> Subscription watch(const Range &range, Handler &&handler, Error &error) const noexcept
     {
         return watch(range, WatchOptions(), std::forward<Handler>(handler), error);

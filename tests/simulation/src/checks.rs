@@ -1,4 +1,4 @@
-//! The checks that detect a violation of the guarantees in `docs/errors.md`.
+//! The checks that detect a violation of the guarantees in `docs/guarantees.md`.
 
 pub mod exclusion;
 pub mod guarded_writes;

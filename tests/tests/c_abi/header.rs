@@ -45,8 +45,8 @@ fn functions(header: &str) -> Vec<&str> {
     declarations(header).into_iter().map(|(name, _)| name).collect()
 }
 
-/// The header must name the same conditions as docs/errors.md, which refers to docs/deployment.md for the versions
-/// of etcd. No language binding may promise more.
+/// The header must name the same conditions as docs/guarantees.md, which refers to docs/deployment.md for the
+/// versions of etcd. No language binding may promise more.
 #[test]
 fn lock_and_election_are_promised_with_the_exception_of_a_restore_and_the_heading_of_their_conditions() {
     let text = header();

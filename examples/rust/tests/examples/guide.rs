@@ -78,7 +78,7 @@ async fn at_sigterm_a_follower_ends_and_a_leader_finishes_its_step_before_the_ne
     let mut hosts = Vec::new();
     for count in 1..=3 {
         let output = fs::File::options().append(true).open(log.path()).expect("opened");
-        hosts.push(program_at("ending_a_program", &server).stdout(output).spawn().expect("it runs"));
+        hosts.push(program_at("ending_in_rust", &server).stdout(output).spawn().expect("it runs"));
         let candidates = async || client.kv().list(client.below(["elections"])).await.expect("list").kvs.len();
         eventually(WAIT_TIMEOUT, "it campaigns", async || (candidates().await == count).then_some(())).await;
     }
