@@ -134,7 +134,8 @@ fn each_c_name_in_the_comments_of_cplusplus_exists() {
     };
     let known = words(&fs::read_to_string(root().join("include/gocore_etcd.h")).expect("the header"));
     for header in sources(Path::new("include"), "hpp") {
-        for name in words(&fs::read_to_string(root().join(&header)).expect("the header")) {
+        let text = fs::read_to_string(root().join(&header)).expect("the header");
+        for name in text.lines().filter_map(|line| line.split_once("//")).flat_map(|(_, comment)| words(comment)) {
             assert!(known.contains(&name), "{}: {name}", header.display());
         }
     }
