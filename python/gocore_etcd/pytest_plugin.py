@@ -9,8 +9,9 @@ from typing import TYPE_CHECKING, Any
 import pytest
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
+    from collections.abc import Coroutine, Iterator
 
+    from . import aio
     from .client import Client
     from .testing import Etcd
 
@@ -93,6 +94,29 @@ def etcd_client(etcd: Etcd) -> Iterator[Client]:
 
     with Client(etcd.endpoint) as client:
         yield client
+
+
+@pytest.fixture
+def aio_etcd_client(etcd: Etcd) -> Iterator[aio.Client]:
+    """Return a connected asyncio client of the fixture ``etcd``, with the default prefix.
+
+    It belongs to no event loop, so the test may run with pytest-asyncio, with anyio's plugin, or in ``asyncio.run``.
+    """
+    from .aio import Client  # noqa: PLC0415
+
+    client = Client(etcd.endpoint)
+    _run_in_own_loop(client.__aenter__())
+    yield client
+    _run_in_own_loop(client.__aexit__(None, None, None))
+
+
+def _run_in_own_loop(coroutine: Coroutine[Any, Any, object]) -> None:
+    """Run it on another thread, because the event loop of this one belongs to the plugin that runs the tests."""
+    import asyncio  # noqa: PLC0415
+    from concurrent.futures import ThreadPoolExecutor  # noqa: PLC0415
+
+    with ThreadPoolExecutor() as pool:
+        pool.submit(asyncio.run, coroutine).result()
 
 
 @pytest.hookimpl(tryfirst=True)

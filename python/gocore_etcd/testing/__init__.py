@@ -1,4 +1,4 @@
-"""A private etcd for tests. With pytest, use the fixtures ``etcd``, ``etcd_client`` and ``etcd_cluster``."""
+"""A private etcd for tests. With pytest, use the fixtures, such as ``etcd``. See docs/testing.md."""
 
 from __future__ import annotations
 

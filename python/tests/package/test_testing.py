@@ -57,6 +57,27 @@ def test_it(etcd, etcd_client, failure):
     assert code == 0, output
 
 
+def test_the_client_for_asyncio_works_in_any_loop_and_is_closed_after_its_test(run_pytest):
+    code, output = run_pytest(
+        """
+import asyncio
+import pytest
+from gocore_etcd import ClosedError
+
+left = []
+
+def test_with_two_loops(aio_etcd_client):
+    left.extend([aio_etcd_client, asyncio.run(aio_etcd_client.lock("job"))])
+    asyncio.run(left[1].put("/k", "v"))
+
+def test_the_next():
+    with pytest.raises(ClosedError):
+        asyncio.run(left[0].kv.get("/k"))
+"""
+    )
+    assert code == 0, output
+
+
 def test_the_registrations_of_a_failed_test_do_not_come_back(run_pytest):
     _, output = run_pytest(
         """
