@@ -26,7 +26,7 @@ const INSTALLED_TREE: &str = "the installed C library";
 
 /// The inputs of an installation other than the libraries: the installed files, and the code that installs them.
 const INPUT_PATHS: [&str; 7] =
-    ["include", "examples/c", "examples/cpp", "ffi/install", "xtask/release/src", "Cargo.lock", "LICENSE"];
+    ["include", "docs", "examples", "ffi/install", "xtask/release/src", "Cargo.lock", "LICENSE"];
 
 /// An installation that was staged in one directory and moved to another one, as a package is.
 struct Installation {
@@ -188,6 +188,27 @@ fn the_licence_of_everything_that_is_linked_in_is_installed() {
     }
     for not_linked in ["gocore-etcd-core v", "serde_derive v", "cbindgen v", "tokio-test v"] {
         assert!(!others.contains(not_linked), "{not_linked}");
+    }
+}
+
+#[test]
+fn the_pages_that_the_header_cites_are_installed_with_the_examples_that_they_link() {
+    if skips_long_test_outside_ci(INSTALLED_TREE) {
+        return;
+    }
+    let prefix = Installation::new().prefix();
+    let documents = prefix.join("share/doc/gocore_etcd");
+    let header = fs::read_to_string(prefix.join("include/gocore_etcd.h")).expect("the header");
+    let cited: Vec<_> = header.split(" docs/").skip(1).filter_map(|rest| Some(rest.split_once(".md")?.0)).collect();
+    assert!(!cited.is_empty());
+    for page in cited {
+        assert!(documents.join(format!("docs/{page}.md")).is_file(), "{page}");
+    }
+    for page in fs::read_dir(documents.join("docs")).expect("the pages") {
+        let text = fs::read_to_string(page.expect("a page").path()).expect("text");
+        for link in text.split("](../examples/").skip(1).filter_map(|rest| rest.split([')', '#']).next()) {
+            assert!(documents.join("examples").join(link).exists(), "{link}");
+        }
     }
 }
 
