@@ -6,8 +6,7 @@ use std::process::Command;
 use std::time::{Duration, Instant};
 
 use etcd_client::{AlarmAction, AlarmType};
-use gocore_etcd_tests::skip::skips_long_test_outside_ci;
-use gocore_etcd_tests::{Agent, Proxy, Server, debian, needs, skip_or_fail_in_ci};
+use gocore_etcd_tests::{Agent, Proxy, Server, skip_or_fail_in_ci};
 
 use crate::clang::Clang;
 use crate::fixtures::{compile, compile_with, has_cplusplus, root, run};
@@ -58,30 +57,6 @@ async fn the_examples_of_locks_and_elections_print_each_step() {
             }
         }
     }
-}
-
-#[tokio::test]
-async fn coroutines_and_futures_of_asio_wait_for_calls_and_throw_their_errors() {
-    let what = "the example for Asio, which must be downloaded";
-    needs!(Cplusplus);
-    if skips_long_test_outside_ci(what) {
-        return;
-    }
-    let include = match debian::unpack_package("libasio-dev", "./usr/include") {
-        Ok(package) => format!("-isystem{}", package.join("usr/include").display()),
-        Err(why) => return skip_or_fail_in_ci(what, &format!("{why:#}")),
-    };
-    let (source, args) = ("examples/cpp/asio.cpp", ["-std=c++20", &include]);
-    let mut programs = vec![compile_with(&root().join(source).to_string_lossy(), &args)];
-    programs.extend(Clang::get().map(|clang| clang.compile(source, &args)));
-    let server = Server::plain().await;
-    for program in &programs {
-        assert_eq!(run(program.clone(), vec![server.endpoint()]).await.stdout, b"the report is written\n");
-    }
-    server.client().await.alarm(AlarmAction::Activate, AlarmType::Nospace, None).await.expect("etcd is full");
-    let output = tokio::process::Command::new(&programs[0]).arg(server.endpoint()).output().await.expect("it runs");
-    assert_eq!(output.status.code(), Some(1), "{output:?}");
-    assert!(String::from_utf8_lossy(&output.stderr).contains("resource exhausted"), "{output:?}");
 }
 
 #[tokio::test]

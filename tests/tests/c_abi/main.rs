@@ -4,6 +4,7 @@
 #![cfg(target_os = "linux")]
 
 mod asan;
+mod asio;
 mod clang;
 mod classes;
 mod docs;

@@ -9,8 +9,16 @@ use gocore_etcd_tests::cargo::output_of;
 use gocore_etcd_tests::{Server, needs};
 
 /// These need another library, C++20, or a header on the command line.
-const LEFT_OUT: [&str; 6] =
-    ["formats.cpp", "grpc_client.cpp", "grpc_server.cpp", "libuv_daemon.c", "one_lock.cpp", "options.cpp"];
+const LEFT_OUT: [&str; 8] = [
+    "asio.cpp",
+    "formats.cpp",
+    "grpc_client.cpp",
+    "grpc_server.cpp",
+    "libuv_daemon.c",
+    "one_lock.cpp",
+    "options.cpp",
+    "service.cpp",
+];
 /// These are also run. They need only an endpoint, and no lease that could expire beside the other builds.
 const RUN: [&str; 4] =
     ["programs/config_manager.cpp", "programs/config_source.cpp", "programs/settings.cpp", "programs/watch.cpp"];
