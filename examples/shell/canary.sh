@@ -1,6 +1,6 @@
 #!/bin/sh
 # Changes a value for the canaries, runs ./smoke-test, and then changes it for all instances.
-# See "A few instances first" in docs/recipes.md.
+# See "A few instances first" in docs/rollout.md.
 #
 # - Lengthen --bake to the time that your program needs to use a new value.
 # - Set CANARIES and INSTANCES to how many of each must run. INSTANCES includes the canaries. It should exceed CANARIES,

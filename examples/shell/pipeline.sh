@@ -1,6 +1,6 @@
 #!/bin/sh
 # Imports billing.yaml, runs ./smoke-test, and rolls the import back if anything fails.
-# See "A pipeline for a configuration" in docs/recipes.md.
+# See "A pipeline for a configuration" in docs/rollout.md.
 #
 # - Lengthen --bake to the time that your program needs to use a new value.
 # - Set INSTANCES to how many instances must run.
