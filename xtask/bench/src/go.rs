@@ -144,7 +144,10 @@ async fn measure(
             // Each round has new processes, because their memory is measured.
             Kind::Registrations | Kind::IdleFleet | Kind::Restart | Kind::Pauses if round == 0 => continue,
             Kind::Pauses => Box::pin(pauses::measure(programs)).await?,
-            Kind::IdleFleet => [fleet::idle(programs, 0, row.count).await?, fleet::idle(programs, 1, row.count).await?],
+            Kind::IdleFleet => [
+                Box::pin(fleet::idle(programs, 0, row.count)).await?,
+                Box::pin(fleet::idle(programs, 1, row.count)).await?,
+            ],
             Kind::Restart => {
                 [fleet::restart(programs, 0, row.count).await?, fleet::restart(programs, 1, row.count).await?]
             }

@@ -120,7 +120,7 @@ async fn a_user_without_the_permission_saves_and_a_warning_names_the_permission(
     }
     let denied = shell.config(&["rollback", "app"], EXIT_DENIED).await;
     let preview = suggested_command(&denied.err);
-    assert!(shell.config(&preview, 0).await.out.contains("-port: 2\n+port: 1\n"));
+    assert!(shell.config(&[&preview[..], &["--show-values"]].concat(), 0).await.out.contains("-port: 2\n+port: 1\n"));
     shell.config(&preview.into_iter().filter(|word| *word != "--dry-run").collect::<Vec<_>>(), 0).await;
     assert_eq!(shell.config(&["get", "app", "port"], 0).await.out, "1\n");
 
