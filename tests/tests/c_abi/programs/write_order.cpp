@@ -113,6 +113,19 @@ static void test_a_release_follows_the_guarded_writes(const etcd::Client &client
         CHECK(client.lock(name, {30s, 60s}).is_held());
 }
 
+static void test_closing_finishes_the_queue_and_the_result_behind_it(char **argv, const etcd::Client &observer)
+{
+    const auto client = etcd::Client::connect(config_of(argv));
+    etcd::OnceOptions hourly;
+    hourly.every = 1h;
+    const auto run = client.once("last", hourly);
+    for (const char *state : {"1", "2", "3"})
+        run->lock().put_async("/last", state, {}, [](auto, auto) {});
+    run->finish_async({}, [](auto) {});
+    client.close();
+    CHECK(value_of(observer, "/last") == "3" && observer.jobs().at(1).state == etcd::JobState::succeeded);
+}
+
 static void test_sources_and_managers(const etcd::Client &client)
 {
     const auto source = client.config_source("ordered");
@@ -210,6 +223,7 @@ int main(int argc, char **argv)
     if (argc == 2) {
         test_every_kind_of_write(client);
         test_a_release_follows_the_guarded_writes(client);
+        test_closing_finishes_the_queue_and_the_result_behind_it(argv, client);
         test_sources_and_managers(client);
         test_a_write_that_times_out_while_it_waits_is_not_sent();
         return 0;
