@@ -1,5 +1,6 @@
 //! The costs of discovery, as the documentation states them. `cost_of` returns (requests, Raft proposals).
 
+use gocore_etcd_core::{Op, Txn};
 use gocore_etcd_tests::eventually;
 use gocore_etcd_tests::fixtures::WAIT_TIMEOUT;
 
@@ -21,6 +22,24 @@ async fn discover_and_services_cost_one_request_and_no_proposal() {
     assert_eq!(cost.await, (10, 0));
     let cost = cost_of(&server, async || assert_eq!(client.services().await.expect("services"), ["a"]));
     assert_eq!(cost.await, (1, 0));
+}
+
+#[tokio::test]
+async fn discovering_ten_thousand_instances_costs_two_requests() {
+    let server = MeteredServer::start().await;
+    let client = warm_client(&server).await;
+    for first in (0..10_000).step_by(125) {
+        let put =
+            |n| Op::put(format!("/go-core/services/a/{n}"), format!(r#"{{"id":"{n}","name":"a","address":"h"}}"#));
+        client.kv().commit((first..first + 125).map(put).fold(Txn::new(), Txn::then)).await.expect("commit");
+    }
+    let discover = async || assert_eq!(client.discover("a").await.expect("discover").instances.len(), 10_000);
+    // A busy client opens another connection, and checks it with a read.
+    let mut costs = Vec::new();
+    for _ in 0..3 {
+        costs.push(cost_of(&server, discover).await);
+    }
+    assert_eq!(costs.iter().min(), Some(&(2, 0)), "{costs:?}");
 }
 
 #[tokio::test]
