@@ -2,6 +2,7 @@
 //! removed.
 
 mod basics;
+mod closing_many;
 mod conflict;
 mod deregistration;
 mod fixtures;
