@@ -3,12 +3,12 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use futures_util::future::{BoxFuture, FutureExt};
 use gocore_etcd_core::config::{Document, Manager, Source, SourceWatch};
 use gocore_etcd_core::{Client, ClientConfig, ErrorKind, Op, Range, Result, Txn};
-use gocore_etcd_tests::fixtures::client_of;
+use gocore_etcd_tests::fixtures::{client_of, without_timers};
 use gocore_etcd_tests::{Proxy, Server};
 use tokio::sync::Notify;
 
@@ -52,6 +52,8 @@ async fn defaults_are_not_saved_between_the_delete_and_the_put_of_a_program_in_g
     let client = client_of(&server).await;
     let manager = etcd_manager(&client, settings("default", 80)).await;
     let entries = [("host", "go"), ("maxconnections", "5"), ("server.port", "7"), ("newer", "1")];
+    save_as_go(&client, Duration::ZERO, &entries).await;
+    client.kv().delete(Range::prefix(PREFIX)).await.expect("delete");
     let saved = save_as_go(&client, Duration::from_millis(250), &entries);
     let (read, ()) = tokio::join!(manager.read(), saved);
     let mut expected = settings("go", 7);
@@ -64,6 +66,61 @@ async fn defaults_are_not_saved_between_the_delete_and_the_put_of_a_program_in_g
     let now = stored_values(&client).await;
     let now: Vec<_> = now.iter().map(|(path, value)| (path.as_str(), value.as_str())).collect();
     assert_eq!(now, [("host", "go"), ("maxconnections", "5"), ("newer", "1"), ("server.port", "8")]);
+}
+
+/// Reads and watches while the timers stand still, so it never ends if the manager sleeps.
+async fn start_without_sleep(client: &Client, name: &str) {
+    let source = |name: &str| client.config_source(name).expect("a source");
+    let manager = manager(settings("default", 80)).source(source(name)).overlay(source(&format!("{name}-overlay")));
+    without_timers(Box::pin(async {
+        manager.read().await.expect("read");
+        manager.start_watch().await.expect("watch");
+        manager.set("host", "new").await.expect("set");
+    }))
+    .await;
+}
+
+#[tokio::test]
+async fn a_manager_does_not_sleep_if_nothing_was_ever_stored() {
+    let server = Server::plain().await;
+    let client = client_of(&server).await;
+    start_without_sleep(&client, "on-a-new-cluster").await;
+    let mut revision = 0;
+    for _ in 0..20 {
+        revision = client.kv().put("/other", "").await.expect("put");
+    }
+    server.client().await.compact(revision - 3, None).await.expect("compact");
+    let log_length = server.log().len();
+    start_without_sleep(&client, "after-a-compaction").await;
+    assert_eq!(client.status().last_error, None);
+    assert!(!server.log()[log_length..].contains("has been compacted"), "{}", server.log());
+}
+
+#[tokio::test]
+async fn a_manager_waits_for_values_that_were_deleted_just_before_its_start() {
+    let server = Server::plain().await;
+    let client = client_of(&server).await;
+    let write_others = async |count| {
+        for _ in 0..count {
+            client.kv().put("/other", "").await.expect("put");
+        }
+    };
+    for (before, after, is_compacted) in [(0, 0, false), (0, 3, false), (30, 70, false), (0, 0, true)] {
+        let source = client.config_source(&format!("app-{before}-{after}-{is_compacted}")).expect("a source");
+        let key = format!("{}/host", source.name());
+        client.kv().put(key.clone(), "old").await.expect("put");
+        write_others(before).await;
+        client.kv().delete(Range::key(key)).await.expect("delete");
+        write_others(after).await;
+        if is_compacted {
+            let revision = client.cluster().revision().await.expect("revision");
+            server.client().await.compact(revision, None).await.expect("compact");
+        }
+        let manager = manager(settings("default", 80)).source(source);
+        let began = Instant::now();
+        manager.read().await.expect("read");
+        assert!(began.elapsed() >= Duration::from_millis(750), "{before}, {after}, {is_compacted}");
+    }
 }
 
 /// A configuration in which another program adds a value each time before it is saved.

@@ -49,7 +49,7 @@ async fn the_prometheus_text_has_each_metric_and_escapes_keys() {
     status.watches.push(holding("/a\"b\n", "behind", 3.0));
     status.locks.extend(["held", "suspect", "lost", "released"].map(|state| holding("k", state, 0.0)));
     let metrics = monitor.metrics();
-    metrics.record_request("kv.get", Duration::ZERO, &Ok(()));
+    metrics.record_request("kv.get", Duration::ZERO, None);
     metrics.record_request::<()>("kv.get", Duration::ZERO, &Err(Error::new(ErrorKind::DeadlineExceeded, "kv.get")));
     metrics.record_retry("kv.get");
     metrics.record_endpoint_change("http://127.0.0.1:1".to_owned(), "down");
@@ -100,7 +100,7 @@ async fn only_the_oldest_of_many_watches_have_a_series_and_each_series_has_the_c
     let (monitor, mut status) = (Monitor::default(), status().await);
     status.watches.extend((0..5000).map(|n| holding(&format!("/{}", n / 2), "behind", f64::from(n))));
     monitor.metrics().set_labels(&[("cluster".to_owned(), "a\"b".to_owned())].into());
-    monitor.metrics().record_request("kv.get", Duration::ZERO, &Ok(()));
+    monitor.metrics().record_request("kv.get", Duration::ZERO, None);
     let text = monitor.metrics().prometheus_text(&status, &[]);
     assert_eq!(text.lines().filter(|line| line.starts_with("gocore_etcd_age_seconds")).count(), 100);
     assert!(text.contains(r#"key="/2499"} 4999"#), "{text}");

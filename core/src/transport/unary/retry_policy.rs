@@ -15,6 +15,8 @@ pub(crate) enum CallKind {
     Read,
     /// A read that prefers the member that serves the watches, because that member has already seen their events.
     ReadAtStreamEndpoint,
+    /// A read of old revisions that may be compacted. That is an answer, and does not count as a failed request.
+    ReadOfHistory,
     /// A second copy is harmful, so the request is sent again only if it was certainly not applied.
     Write,
     /// A write whose second copy changes nothing or can be undone: a lease grant with our own id, a revoke, a delete of
@@ -29,7 +31,7 @@ pub(crate) enum CallKind {
 
 impl CallKind {
     pub(crate) fn is_read(self) -> bool {
-        matches!(self, CallKind::Read | CallKind::ReadAtStreamEndpoint | CallKind::Snapshot)
+        matches!(self, CallKind::Read | CallKind::ReadAtStreamEndpoint | CallKind::ReadOfHistory | CallKind::Snapshot)
     }
 
     /// Whether a second copy is harmless, but costs etcd or the network much. Once such a request was sent, its deadline
