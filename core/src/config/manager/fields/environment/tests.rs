@@ -1,5 +1,6 @@
 use super::*;
 use crate::config::manager::merge::tests::map;
+use crate::config::tree::letter_case::NAMES_READ;
 use crate::config::tree::value::Map;
 
 const DEFAULTS: &str = "{server: {port: 1, log-level: info, tls: false}, ratio: 0.5, hosts: [a], labels: {}, \
@@ -143,4 +144,18 @@ fn the_refusal_of_a_string_for_a_plain_duration_names_the_cure_with_and_without_
             assert_eq!(error.to_string().contains("config::duration::option"), has_advice, "{error}");
         }
     }
+}
+
+#[test]
+fn the_work_grows_linearly_with_the_number_of_variables() {
+    let names_read = |count: usize| {
+        let section = Map::from_iter((0..count).map(|n| (format!("value_{n}"), 0.into())));
+        let defaults = Map::from([("section".to_owned(), section.into())]);
+        NAMES_READ.set(0);
+        let found = read("app", &defaults, &|name| name.contains("VALUE").then(|| "1".into())).unwrap();
+        assert_eq!(found["section"].as_map().map(Map::len), Some(count));
+        NAMES_READ.get()
+    };
+    let (few, many) = (names_read(50), names_read(500));
+    assert!(many < 12 * few, "{few}, {many}");
 }
