@@ -6,7 +6,7 @@ use std::cell::Cell;
 use futures_util::future::{BoxFuture, FutureExt};
 use gocore_etcd_core::Result;
 use gocore_etcd_core::config::engine::{Engine, Setup, typed_at};
-use gocore_etcd_core::config::{Document, Source};
+use gocore_etcd_core::config::{Document, Manager, Source};
 
 #[global_allocator]
 static ALLOCATOR: Counting = Counting;
@@ -16,12 +16,14 @@ struct Counting;
 thread_local! {
     static ALLOCATED: Cell<usize> = const { Cell::new(0) };
     static FREED: Cell<usize> = const { Cell::new(0) };
+    static PEAK: Cell<usize> = const { Cell::new(0) };
 }
 
 // SAFETY: the system's allocator does the work. The counters need no allocation and have no destructor.
 unsafe impl GlobalAlloc for Counting {
     unsafe fn alloc(&self, layout: Layout) -> *mut u8 {
         ALLOCATED.set(ALLOCATED.get() + layout.size());
+        PEAK.set(PEAK.get().max(ALLOCATED.get().saturating_sub(FREED.get())));
         // SAFETY: the caller keeps the contract of this method.
         unsafe { System.alloc(layout) }
     }
@@ -37,13 +39,17 @@ struct Bytes {
     allocated: usize,
     /// Those that were not freed again, while the result lives.
     kept: usize,
+    /// The most that were in use at once.
+    peak: usize,
 }
 
 async fn bytes_of<T>(work: impl Future<Output = T>) -> Bytes {
     let before = (ALLOCATED.get(), FREED.get());
+    PEAK.set(0);
     let _result = work.await;
     let allocated = ALLOCATED.get() - before.0;
-    Bytes { allocated, kept: allocated.saturating_sub(FREED.get() - before.1) }
+    let peak = PEAK.get().saturating_sub(before.0.saturating_sub(before.1));
+    Bytes { allocated, kept: allocated.saturating_sub(FREED.get() - before.1), peak }
 }
 
 struct InMemory(Document);
@@ -55,6 +61,10 @@ impl Source for InMemory {
 
     fn load(&self) -> BoxFuture<'_, Result<Document>> {
         async { Ok(self.0.clone()) }.boxed()
+    }
+
+    fn save<'a>(&'a self, _: &'a Document) -> BoxFuture<'a, Result<i64>> {
+        async { Ok(0) }.boxed()
     }
 }
 
@@ -104,4 +114,29 @@ async fn a_getter_allocates_no_more_for_a_miss_in_a_large_map() {
         bytes_of(look_up()).await.allocated
     };
     assert_eq!(allocated(50).await, allocated(5000).await);
+}
+
+#[tokio::test]
+async fn an_update_of_one_item_makes_few_copies_of_a_long_list() {
+    #[derive(Clone, Default, serde::Serialize, serde::Deserialize)]
+    struct Settings {
+        items: Vec<Item>,
+    }
+    #[derive(Clone, serde::Serialize, serde::Deserialize)]
+    struct Item {
+        a: u32,
+        b: String,
+    }
+    let stored =
+        document(&format!("items:\n{}", (0..2000).map(|n| format!("- {{a: {n}, b: x}}\n")).collect::<String>()));
+    let copy = bytes_of(async { stored.nested() }).await.kept;
+    let manager = Manager::new("app", Settings::default()).source(InMemory(stored));
+    manager.read().await.expect("read");
+    let change = |settings: &Settings| {
+        let mut settings = settings.clone();
+        settings.items[7].a = 0;
+        settings
+    };
+    let peak = bytes_of(async { manager.update(change).await.expect("update") }).await.peak;
+    assert!(peak < 8 * copy, "{peak}, {copy}");
 }

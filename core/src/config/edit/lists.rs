@@ -90,6 +90,9 @@ impl ListChange<'_> {
 
     /// False if the program's type has sorted or filtered the items, as a set does.
     fn was_read_in_order(self) -> bool {
+        if self.stored == self.before {
+            return true;
+        }
         let all: BTreeSet<_> = self.stored.iter().flat_map(scalars).collect();
         // A value may differ because it was converted. It is suspicious if another stored item has it.
         let has_moved = |(stored, read): (&Value, &Value)| {

@@ -17,7 +17,7 @@ fn edit(before: &Map, wanted: &Map, last_read: &Map) -> Edit {
         leaves: leaf_edits(before, wanted),
         last_read_document: Arc::new(last_read.clone()),
         last_read_entries: None,
-        whole_document: wanted.clone(),
+        whole_document: Some(wanted.clone()),
         overriding_layers: Map::new(),
         from_other_layers: Map::new(),
         names: Names::all_fields(),

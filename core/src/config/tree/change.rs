@@ -20,12 +20,29 @@ pub(crate) fn difference(old: &Map, new: &Map) -> Vec<Change> {
     changes
 }
 
-/// The [`difference`] that these changes make to `map`. Copies only the entries that they touch.
-pub(crate) fn effective_changes(map: &Map, changes: &[Change]) -> Vec<Change> {
-    let old = touched_part(map, changes.iter().map(|change| change.path.as_slice()).collect());
+/// The [`difference`] that these changes make to `map`. Copies only the entries that they touch, and no list that
+/// replaces a list.
+pub(crate) fn effective_changes(map: &Map, changes: Vec<Change>) -> Vec<Change> {
+    let mut paths: Vec<_> = changes.iter().map(|change| change.path.as_slice()).collect();
+    paths.sort_unstable();
+    let are_independent = paths.windows(2).all(|pair| !pair[1].starts_with(pair[0]));
+    let (mut lists, others): (Vec<_>, Vec<_>) = changes.into_iter().partition(|Change { path, value }| {
+        are_independent && matches!((entry_at(map, path), value), (Some(Value::List(_)), Some(Value::List(_))))
+    });
+    lists.retain(|Change { path, value }| entry_at(map, path) != value.as_ref());
+    let old = touched_part(map, others.iter().map(|change| change.path.as_slice()).collect());
     let mut new = old.clone();
-    changes.iter().for_each(|change| set(&mut new, &change.path, change.value.as_ref()));
-    difference(&old, &new)
+    others.iter().for_each(|change| set(&mut new, &change.path, change.value.as_ref()));
+    let mut effective = difference(&old, &new);
+    effective.append(&mut lists);
+    effective.sort_by(|one, other| one.path.cmp(&other.path));
+    effective
+}
+
+/// The value that these keys of maps lead to.
+fn entry_at<'a>(map: &'a Map, path: &[String]) -> Option<&'a Value> {
+    let (last, above) = path.split_last()?;
+    above.iter().try_fold(map, |map, key| map.get(key)?.as_map())?.get(last)
 }
 
 /// The entries on these paths. A map also keeps one other key, so that it is empty only if the whole map is.

@@ -90,7 +90,10 @@ pub(crate) fn write(root: &Map) -> String {
 }
 
 pub(crate) fn write_value(value: &Value) -> String {
-    serde_json::to_string(&encode_value(value)).unwrap_or_default()
+    let mut json = serde_json::to_string(&encode_value(value)).unwrap_or_default();
+    // It has room for 128 bytes, and the comparison of two lists keeps one for each scalar.
+    json.shrink_to_fit();
+    json
 }
 
 /// The float that a word stands for, in a map with the key `$float`.

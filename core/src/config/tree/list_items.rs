@@ -17,6 +17,9 @@ const KEY_FIELDS: [&str; 2] = [".id", ".name"];
 /// How many pairs of items are compared to find similar ones.
 const MAX_PAIRS: usize = 250_000;
 
+/// In a list with more items, only those that have changed are compared.
+const MAX_COMPARED_ITEMS: usize = 500;
+
 /// A longer path inside an item is replaced by its digest, because all values below it repeat it.
 const MAX_PATH_BYTES: usize = 128;
 
@@ -34,6 +37,16 @@ impl Origins {
         let mut matching = Self { origins: vec![None; items.len()], unmatched: (0..before.len()).collect() };
         matching.match_equal(items, before);
         if matching.unmatched.is_empty() || !matching.origins.contains(&None) {
+            return matching;
+        }
+
+        // The usual edit needs no index of the items.
+        if let Some(&at) = matching.unmatched.first()
+            && (matching.unmatched.len(), items.len(), matching.origins.get(at)) == (1, before.len(), Some(&None))
+            && let (Value::Map(old), Value::Map(new)) = (&before[at], &items[at])
+            && differs_in_one_leaf(old, new)
+        {
+            matching.match_by(Some);
             return matching;
         }
 
@@ -101,8 +114,44 @@ impl Origins {
 }
 
 /// For each item, the index in `before` of the item that it most likely was. With `finds_copies`, several items may
-/// have the same.
-pub(crate) fn guess_origins(items: &[Value], before: &[Value], finds_copies: bool) -> Vec<Option<usize>> {
+/// have the same. `value` makes the plain form of an item, which takes much memory.
+pub(crate) fn guess_origins<T>(
+    items: &[T],
+    before: &[T],
+    value: impl Fn(&T) -> Value,
+    finds_copies: bool,
+) -> Vec<Option<usize>> {
+    let mut origins = vec![None; items.len()];
+    if before.len() > MAX_COMPARED_ITEMS {
+        origins = origins_of_unmoved(items.len(), before.len(), |at, from| value(&items[at]) == value(&before[from]));
+    }
+    let taken: BTreeSet<_> = origins.iter().flatten().copied().collect();
+    let open: Vec<_> = (0..items.len()).filter(|at| origins[*at].is_none()).collect();
+    let free: Vec<_> = (0..before.len()).filter(|from| !taken.contains(from)).collect();
+    let values = |list: &[T], indexes: &[usize]| indexes.iter().map(|at| value(&list[*at])).collect::<Vec<_>>();
+    for (at, origin) in open.iter().zip(guess_among_all(&values(items, &open), &values(before, &free), finds_copies)) {
+        origins[*at] = origin.map(|from| free[from]);
+    }
+    if finds_copies && !taken.is_empty() && origins.contains(&None) {
+        let [items, before] = [items, before].map(|list| list.iter().map(&value).collect::<Vec<_>>());
+        return guess_among_all(&items, &before, finds_copies);
+    }
+    origins
+}
+
+/// The origins of the items that are equal to the one at the same distance from the start or the end of the list.
+fn origins_of_unmoved(len: usize, len_before: usize, is_equal: impl Fn(usize, usize) -> bool) -> Vec<Option<usize>> {
+    if len == len_before {
+        return (0..len).map(|at| is_equal(at, at).then_some(at)).collect();
+    }
+    let start = (0..len.min(len_before)).take_while(|at| is_equal(*at, *at)).count();
+    let end = (start..len).rev().zip((start..len_before).rev()).take_while(|(at, from)| is_equal(*at, *from));
+    let mut origins = vec![None; len];
+    (0..start).zip(0..).chain(end).for_each(|(at, from)| origins[at] = Some(from));
+    origins
+}
+
+fn guess_among_all(items: &[Value], before: &[Value], finds_copies: bool) -> Vec<Option<usize>> {
     let mut matching = Origins::certain(items, before);
     let open: Vec<_> = (0..items.len()).filter(|at| matching.origins[*at].is_none()).collect();
     let similarity = |at: usize, from: usize| match (&items[at], &before[from]) {
@@ -208,3 +257,6 @@ pub(crate) fn in_order(origins: &[Option<usize>]) -> Vec<(usize, usize)> {
     pairs.reverse();
     pairs
 }
+
+#[cfg(test)]
+mod tests;

@@ -49,12 +49,14 @@ proptest! {
         apply(&mut old, &steps[0]);
         let mut new = old.clone();
         apply(&mut new, &steps[1]);
-        prop_assert_eq!(effective_changes(&old, &steps[1]), difference(&old, &new));
+        prop_assert_eq!(effective_changes(&old, steps[1].clone()), difference(&old, &new));
     }
 }
 
 fn any_changes() -> impl Strategy<Value = Vec<Change>> {
-    let value = prop::sample::select(vec![None, Some(Value::Null), Some(1.into()), Some(Map::new().into())]);
+    let list = |item: i64| Some(Value::List(vec![item.into()]));
+    let value =
+        prop::sample::select(vec![None, Some(Value::Null), Some(1.into()), Some(Map::new().into()), list(1), list(2)]);
     let change = (prop::collection::vec("[abc]", 1..4), value).prop_map(|(path, value)| Change { path, value });
     prop::collection::vec(change, 0..8)
 }

@@ -211,8 +211,7 @@ impl<'a> Editor<'a> {
                 Step::Insert(to) => EntryEdit::Insert(None, &new[to]),
             })
         };
-        let [old, new] = [old, new].map(|items| items.iter().map(RawValue::value).collect::<Vec<_>>());
-        let edits: Vec<EntryEdit<'_>> = align::steps(&old, &new).into_iter().map(to_edit).collect::<Option<_>>()?;
+        let edits: Vec<EntryEdit<'_>> = align::steps(old, new).into_iter().map(to_edit).collect::<Option<_>>()?;
         self.edit_collection(list, &slots, &edits)
     }
 
