@@ -38,12 +38,6 @@ pub(crate) fn is_main_interpreter(_py: Python<'_>) -> bool {
     unsafe { ffi::PyInterpreterState_GetID(ffi::PyInterpreterState_Get()) == 0 }
 }
 
-/// Whether this build of Python can run without the GIL.
-pub(crate) fn is_free_threaded(py: Python<'_>) -> PyResult<bool> {
-    static IS_FREE_THREADED: PyOnceLock<bool> = PyOnceLock::new();
-    IS_FREE_THREADED.get_or_try_init(py, || py.import("sys")?.getattr("abiflags")?.contains("t")).copied()
-}
-
 /// A class or function of the Python package. It is looked up at each use, because a program that has replaced
 /// `sys.modules`, as tests do, has new classes.
 pub(crate) struct PackageItem {
