@@ -1,5 +1,6 @@
 //! Keys and values: converts Python's arguments to requests, and the answers to Python objects.
 
+mod list_cache;
 pub(crate) mod publication;
 pub(crate) mod values;
 pub(crate) mod view;
@@ -251,7 +252,7 @@ pub(crate) fn kv_list(
 }
 
 /// Converts a listing to the tuple (keys and values, count, more, revision).
-pub(crate) fn listing_tuple(py: Python<'_>, listing: Listing) -> PyResult<Py<PyAny>> {
+fn listing_tuple(py: Python<'_>, listing: Listing) -> PyResult<Py<PyAny>> {
     let Listing { kvs, count, more, revision } = listing;
     (key_values(py, kvs)?, count, more, revision).into_py_any(py)
 }

@@ -1,7 +1,7 @@
 //! The state of a client and its metrics.
 
 use super::Client;
-use crate::base::monitoring::{ClientStatus, LastError, Monitor, StatusEntryKind};
+use crate::base::monitoring::{ClientStatus, HoldingStatus, LastError, Monitor, StatusEntryKind};
 
 impl Client {
     /// The state of the client: its connection, the last error, and what it holds. Sends no request.
@@ -16,9 +16,13 @@ impl Client {
     /// # }
     /// ```
     pub fn status(&self) -> ClientStatus {
+        self.status_with(|kind| self.monitor().status_entries(kind))
+    }
+
+    /// The status, with the result of `held` as the list of each kind.
+    pub(crate) fn status_with(&self, held: impl Fn(StatusEntryKind) -> Vec<HoldingStatus>) -> ClientStatus {
         let (transport, monitor) = (self.kv_client().transport(), self.monitor());
         let (connected, since) = transport.connected_and_changed_at();
-        let held = |kind| monitor.status_entries(kind);
         let failure = self.tasks().failure().map(|(error, at)| LastError::new(&error, at));
         ClientStatus {
             connected: connected && !self.tasks().is_closing(),

@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
-import asyncio
 import logging
 import os
+import sys
 import time
 from contextlib import contextmanager, suppress
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 from gocore_etcd import Client, DeadlineExceededError, ErrorKind, EtcdError, UnavailableError
 from gocore_etcd._internal.cluster import add_members
@@ -18,6 +18,8 @@ from .exceptions import RpcError, StatusCode
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
+
+    from gocore_etcd import ClientStatus
 
 OUTAGE_WARNING_DELAY = 3
 """How long watches may be without a member before a warning is logged, in seconds."""
@@ -57,14 +59,18 @@ def blocking() -> Iterator[None]:
     gocore_etcd refuses to block an event loop, but programs for python-etcd3 do that. The loop cannot run during the
     call, so it is marked as not running meanwhile. Unlike a helper thread, this costs no time and keeps Ctrl-C working.
     """
-    loop = asyncio._get_running_loop()  # noqa: SLF001 - both are in `asyncio.__all__`
+    # Only a program that has imported asyncio can run an event loop. Importing it here would cost time.
+    events: Any = sys.modules.get("asyncio.events")
+    loop = getattr(events, "_get_running_loop", lambda: None)()
     try:
-        asyncio._set_running_loop(None)  # noqa: SLF001
+        if loop is not None:
+            events._set_running_loop(None)  # noqa: SLF001 - both are in `asyncio.__all__`
         yield
     except EtcdError as error:
         raise exception_for(error) from error
     finally:
-        asyncio._set_running_loop(loop)  # noqa: SLF001
+        if loop is not None:
+            events._set_running_loop(loop)  # noqa: SLF001
 
 
 @contextmanager
@@ -78,6 +84,11 @@ def also_as_rpc_errors() -> Iterator[None]:
         raise exceptions._TimedOutRpcError(StatusCode.DEADLINE_EXCEEDED, *error.args) from error.__cause__  # noqa: SLF001
 
 
+def _status(client: Client) -> ClientStatus:
+    """Return the status without the list of watches, for which each request would pay."""
+    return client._native_client("client.status").connection_status()  # noqa: SLF001
+
+
 @contextmanager
 def _classified_by_endpoints(client: Client) -> Iterator[Client]:
     """Report an outage as gRPC does: a timeout if an endpoint is silent, and a failure if all refuse the connection.
@@ -87,7 +98,7 @@ def _classified_by_endpoints(client: Client) -> Iterator[Client]:
     try:
         yield client
     except (DeadlineExceededError, UnavailableError) as error:
-        failures = [each["failure"] or "" for each in client.status()["endpoints"]]
+        failures = [each["failure"] or "" for each in _status(client)["endpoints"]]
         # A member without a quorum is connected.
         if not all(failures) or any("quorum" in failure or "etcdserver" in failure for failure in failures):
             raise
@@ -101,7 +112,7 @@ def _must_follow(given: Client, watching: Client) -> bool:
 
     The other members need not work yet: they may be electing a leader, and the watching client tries the host too.
     """
-    own, other = given.status(), watching.status()
+    own, other = _status(given), _status(watching)
     failed = {(each["address"], each["ip"]) for each in other["endpoints"] if each["state"] != "healthy"}
     return not own["connected"] or all((each["address"], each["ip"]) in failed for each in own["endpoints"])
 
@@ -142,7 +153,7 @@ class Connection:
     def warn_of_outage(self) -> None:
         """Log once for each outage that the watches have no member."""
         with suppress(EtcdError):
-            status = self._clients[os.getpid(), self._has_one_host].status()
+            status = _status(self._clients[os.getpid(), self._has_one_host])
             is_new = not status["connected"] and status["since"] != self._reported_outage
             if is_new and time.time() - status["since"] >= OUTAGE_WARNING_DELAY:
                 self._reported_outage = status["since"]

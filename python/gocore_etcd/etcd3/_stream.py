@@ -22,6 +22,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterable
 
     from gocore_etcd._internal.waiting.call import Call
+    from gocore_etcd._native import EventStream
 
 
 _MAX_REVISIONS = 1000
@@ -84,6 +85,11 @@ class Stream:
                     self._events = run_sync(client.kv._watch_from_now(keys, options))  # noqa: SLF001
         except ConnectionTimeoutError as error:
             raise WatchTimedOut(*error.args) from error.__cause__
+
+    @property
+    def native(self) -> EventStream[object]:
+        """What ``EventStream.find_ready`` takes."""
+        return self._events._stream  # noqa: SLF001
 
     def cancel(self) -> None:
         """End the watch. Any thread may call this."""

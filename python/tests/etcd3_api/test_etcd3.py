@@ -11,8 +11,8 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
-from gocore_etcd import TlsConfig, etcd3
-from gocore_etcd.etcd3 import _protobuf, etcdrpc, exceptions
+from gocore_etcd import Client, TlsConfig, etcd3
+from gocore_etcd.etcd3 import _protobuf, _stream, etcdrpc, exceptions
 from gocore_etcd.testing import Etcd
 from support.helpers import Proxy, enable_auth, post, request_count, reserved_port, watcher_count
 
@@ -108,6 +108,21 @@ def test_a_callback_may_raise_call_the_client_and_cancel_its_watch(old, until, c
         assert seen.get(timeout=60) == value
     until(lambda: not any(thread.name.startswith("etcd3-watch") for thread in threading.enumerate()))
     assert caplog.text.count("the callback of a watch raised") == 2
+
+
+def test_neither_a_request_nor_an_event_does_work_in_python_for_each_watch(old, monkeypatch):
+    events, looks = queue.SimpleQueue(), []
+    for number in range(50):
+        old.add_watch_callback(f"/many/{number}", events.put)
+    old.put("/many/7", "first")
+    events.get(timeout=60)
+    read_ahead = _stream.Stream.read_ahead
+    monkeypatch.setattr(_stream.Stream, "read_ahead", lambda *given: looks.append(0) or read_ahead(*given))
+    monkeypatch.setattr(Client, "status", None)
+    for _ in range(20):
+        old.put("/many/7", "again")
+        events.get(timeout=60)
+    assert len(looks) < 20 * 25
 
 
 def test_a_new_callback_is_not_overtaken_if_writes_are_faster_than_its_watch(endpoint, old):

@@ -149,6 +149,21 @@ def test_a_view_shows_one_revision_while_transactions_change_several_keys(client
         assert shown == (max(each for each in written if each <= revision),) * len(puts)
 
 
+def test_a_view_converts_only_what_has_changed_and_each_caller_gets_a_list_of_its_own(client, until):
+    client.kv.txn(then=[Op.put(client.key("w", name), "old") for name in "bcdef"])
+    with client.kv.view(client.below("w")) as view:
+        view.wait_synced(5, timeout=60)
+        before = view.list().kvs
+        view.list().kvs.clear()
+        assert [id(kv) for kv in view.list().kvs] == [id(kv) for kv in before]
+        changes = [Op.put(client.key("w", name), "new") for name in "adg"]
+        revision = client.kv.txn(then=[*changes, Op.delete(client.key("w", "b"))]).revision
+        until(lambda: view.revision == revision)
+        after = view.list()
+    assert (after.kvs, after.count, after.revision) == (client.kv.list(client.below("w")).kvs, 6, revision)
+    assert [any(kv is old for old in before) for kv in after.kvs] == [kv.value == b"old" for kv in after.kvs]
+
+
 def test_a_view_has_a_length_and_members(client):
     key = client.key("one")
     client.kv.put(key, "")
