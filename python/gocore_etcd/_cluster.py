@@ -2,7 +2,12 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from typing import TYPE_CHECKING
+
+if not TYPE_CHECKING:
+    from ._internal.frozen import dataclass
+else:
+    from dataclasses import dataclass
 
 
 @dataclass(frozen=True, slots=True)

@@ -3,8 +3,12 @@
 from __future__ import annotations
 
 import os
-from dataclasses import dataclass, field
-from typing import TypeAlias
+from typing import TYPE_CHECKING, TypeAlias
+
+if not TYPE_CHECKING:
+    from ._internal.frozen import dataclass, field
+else:
+    from dataclasses import dataclass, field
 
 Pem: TypeAlias = bytes | str | os.PathLike[str]
 """A PEM document as bytes or str, or the path of a file that contains it. The file is read for each new connection."""

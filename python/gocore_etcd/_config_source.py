@@ -2,11 +2,15 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
 from datetime import UTC, datetime
 from typing import TYPE_CHECKING
 
 from ._native import Document
+
+if not TYPE_CHECKING:
+    from ._internal.frozen import dataclass
+else:
+    from dataclasses import dataclass
 
 if TYPE_CHECKING:
     from ._native import _VersionFields

@@ -2,9 +2,13 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
 from datetime import datetime
-from typing import Literal
+from typing import TYPE_CHECKING, Literal
+
+if not TYPE_CHECKING:
+    from ._internal.frozen import dataclass
+else:
+    from dataclasses import dataclass
 
 
 @dataclass(frozen=True, slots=True)

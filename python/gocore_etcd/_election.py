@@ -3,8 +3,12 @@
 from __future__ import annotations
 
 import enum
-from dataclasses import dataclass
 from typing import TYPE_CHECKING, Final, TypeAlias
+
+if not TYPE_CHECKING:
+    from ._internal.frozen import dataclass
+else:
+    from dataclasses import dataclass
 
 if TYPE_CHECKING:
     from ._native import _CandidacyState, _LeaderFields

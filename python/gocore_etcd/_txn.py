@@ -3,16 +3,18 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
-from dataclasses import dataclass, fields, replace
 from typing import TYPE_CHECKING, Literal, TypeAlias, TypedDict, TypeVar, Union, Unpack
 
 from ._errors import invalid
 from ._internal.arguments import Key, Value, key_bytes, lease_id, value_bytes
 from ._native import Guard, KeyValue
 
-if TYPE_CHECKING:
-    from collections.abc import Callable
+if not TYPE_CHECKING:
+    from ._internal.frozen import dataclass, replace
+else:
+    from dataclasses import dataclass, replace
 
+if TYPE_CHECKING:
     from ._internal.lease.calls import LeaseBase
     from ._native import _ListingFields, _TxnFields
 
@@ -198,13 +200,8 @@ class Range:
         return cls(key_bytes(_OP, "first", first), key_bytes(_OP, "end", end), **options)
 
 
-def _setters(cls: type[Range | Op]) -> list[Callable[[object, object], None]]:
-    """Return a setter for each field. It takes half the time of the generated constructor's ``object.__setattr__``."""
-    return [getattr(cls, field.name).__set__ for field in fields(cls)]
-
-
-_RANGE_SETTERS = _setters(Range)
-_RANGE_DEFAULTS = [field.default for field in fields(Range)[1:]]
+_RANGE_SETTERS = [getattr(Range, name).__set__ for name in Range.__slots__]
+_RANGE_DEFAULTS = [getattr(Range(b""), name) for name in Range.__slots__[1:]]
 
 
 def as_range(op: str, key: Key | Range) -> Range:
@@ -283,28 +280,6 @@ class Op:
     then: Sequence[Op] = ()
     otherwise: Sequence[Op] = ()
 
-    def __init__(  # noqa: PLR0917
-        self,
-        kind: Literal["put", "get", "delete", "txn", "put_with_prev", "delete_with_prev"],
-        key: bytes = b"",
-        value: bytes = b"",
-        lease: int = 0,
-        range: Range | None = None,  # noqa: A002
-        when: Sequence[Compare] = (),
-        then: Sequence[Op] = (),
-        otherwise: Sequence[Op] = (),
-    ) -> None:
-        # Faster than the generated constructor; a transaction may have a hundred operations.
-        set_kind, set_key, set_value, set_lease, set_range, set_when, set_then, set_otherwise = _OP_SETTERS
-        set_kind(self, kind)
-        set_key(self, key)
-        set_value(self, value)
-        set_lease(self, lease)
-        set_range(self, range)
-        set_when(self, when)
-        set_then(self, then)
-        set_otherwise(self, otherwise)
-
     @classmethod
     def put(cls, key: Key, value: Value, *, lease: LeaseBase | int = 0) -> Op:
         """Write a key, under a lease (or its id) if it is not 0. The result is None."""
@@ -347,8 +322,6 @@ class Op:
             otherwise=_checked_tuple("otherwise", otherwise, Op),
         )
 
-
-_OP_SETTERS = _setters(Op)
 
 OpResult: TypeAlias = Union[list[KeyValue], KeyValue, int, "TxnResult", None]
 """The result of one operation of a transaction, see the methods of :class:`Op`."""

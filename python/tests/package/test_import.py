@@ -25,6 +25,53 @@ def test_the_public_names_load_neither_asyncio_nor_the_manager_of_settings():
     assert {"asyncio", "gocore_etcd.aio", "gocore_etcd.config"}.isdisjoint(loaded)
 
 
+def test_a_client_needs_no_slow_module(script):
+    code, out, err = script.run("""
+known = set(sys.modules)
+from gocore_etcd import Client, Range, etcd3
+with Client(ENDPOINT, prefix=PREFIX) as client:
+    client.kv.list(Range.prefix("/k"))
+print(*set(sys.modules) - known)
+""")
+    assert code == 0, err
+    assert {"asyncio", "decimal", "pathlib"}.isdisjoint(out.split())
+    loaded = run_python("import sys; from gocore_etcd import *; Range.prefix('k'); print(*sys.modules)")
+    assert {"dataclasses", "decimal", "inspect", "random"}.isdisjoint(loaded)
+
+
+def test_asyncio_imports_the_manager_of_settings_at_its_first_use():
+    run_python("""
+import sys
+from gocore_etcd import aio
+assert "gocore_etcd.aio.config" not in sys.modules and "config" in dir(aio) and not hasattr(aio, "Clent")
+aio.config.Manager
+""")
+
+
+def test_a_fork_completes_the_import_that_a_thread_may_have_begun(script):
+    code, out, err = script.run("""
+import os
+from gocore_etcd import Client
+with Client(ENDPOINT, prefix=PREFIX):
+    if os.fork() == 0:
+        print("gocore_etcd._internal.config.convert.serialize" in sys.modules, flush=True)
+        os._exit(0)
+    os.wait()
+""")
+    assert (code, out) == (0, "True\n"), err
+
+
+def test_an_async_handler_is_recognized_without_inspect():
+    run_python("""
+import functools, sys
+from gocore_etcd._internal.handlers.handlers import is_async
+class Handler:
+    async def __call__(self): ...
+assert all(map(is_async, [Handler(), Handler().__call__, functools.partial(Handler().__call__)]))
+assert not any(map(is_async, [print, Handler, lambda: None])) and "inspect" not in sys.modules
+""")
+
+
 def test_nothing_is_imported_after_the_first_client_was_created(script):
     # A child that was forked during an import could never import that module.
     code, out, err = script.run("""

@@ -1,6 +1,7 @@
 """What is special to watches in asyncio: cancellation, and event loops that end, are busy or are blocked."""
 
 import asyncio
+import contextvars
 import gc
 import itertools
 import random
@@ -190,6 +191,36 @@ def test_handlers_run_in_the_loop_one_at_a_time_and_in_order(run_with_aio_client
         logged = [record.exc_info[0] for record in caplog.records if record.exc_info]
         assert logged.count(ZeroDivisionError) == 33 + 11
         assert logged.count(asyncio.CancelledError) == 11
+
+    run_with_aio_client(scenario)
+
+
+def test_a_plain_handler_needs_no_task_and_what_it_returns_is_awaited_before_the_next_event(
+    run_with_aio_client, client, watched_range
+):
+    async def scenario(ours):
+        variable, steps = contextvars.ContextVar("variable", default="unset"), []
+
+        async def finish(number):
+            await asyncio.sleep(0)
+            steps.append(("finished", number, variable.get()))
+
+        def handler(update):
+            if isinstance(update, Connected):
+                steps.append(("connected", asyncio.current_task(), variable.get()))
+            if not isinstance(update, Changes):
+                return None
+            variable.set("the handler's")
+            steps.append("called")
+            return finish(steps.count("called"))
+
+        variable.set("the caller's")
+        with ours.kv.watch(watched_range, handler):
+            await loop_until(lambda: steps)
+            write_while_the_loop_is_blocked(client, 2)
+            await loop_until(lambda: len(steps) == 5)
+        finished = [("finished", number, "the handler's") for number in (1, 2)]
+        assert steps == [("connected", None, "unset"), "called", finished[0], "called", finished[1]]
 
     run_with_aio_client(scenario)
 

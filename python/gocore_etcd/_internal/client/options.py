@@ -4,12 +4,16 @@ from __future__ import annotations
 
 import os
 from collections.abc import Iterable, Mapping
-from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, TypeVar
 
 from gocore_etcd._config import Pem, TlsConfig
 from gocore_etcd._errors import invalid
 from gocore_etcd._time import MAX_NANOSECONDS, NANOS_PER_SECOND, Default, Seconds, Timeout, nanoseconds
+
+if not TYPE_CHECKING:
+    from gocore_etcd._internal.frozen import dataclass, field
+else:
+    from dataclasses import dataclass, field
 
 if TYPE_CHECKING:
     from types import UnionType

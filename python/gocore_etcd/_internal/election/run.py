@@ -2,13 +2,13 @@
 
 from __future__ import annotations
 
-import inspect
 import logging
-import random
+import os
 from typing import TYPE_CHECKING, Final, TypeVar
 
 from gocore_etcd._election import AGAIN, Again
 from gocore_etcd._errors import ClosedError, EtcdError, LostError, WrongContextError
+from gocore_etcd._internal.handlers.handlers import is_generator
 from gocore_etcd._internal.process.log import emit
 
 if TYPE_CHECKING:
@@ -38,13 +38,14 @@ class Backoff:
             self._next = _MIN_PAUSE
             return 0.0
         pause, self._next = self._next, min(2 * self._next, _MAX_PAUSE)
-        return min(pause * random.uniform(0.9, 1.1), _MAX_PAUSE)  # noqa: S311
+        # Not `random`, which is slow to import.
+        return min(pause * (0.9 + 0.2 * os.urandom(1)[0] / 255), _MAX_PAUSE)
 
 
 def refuse_generator(work: Callable[..., object]) -> None:
     """Raise TypeError for a generator function, or an object that is called as one."""
     for function in (work, type(work).__call__):
-        if inspect.isgeneratorfunction(function) or inspect.isasyncgenfunction(function):
+        if is_generator(function):
             raise TypeError("the work of a leader must not yield: a generator would run after the call has resigned")
 
 
