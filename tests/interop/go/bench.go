@@ -101,7 +101,7 @@ func (b *bench) measure(ctx context.Context, operation string, count int) []int6
 		b.watch(ctx)
 	case "events":
 		return timeCalls(1, func() { b.events.wait(count) })
-	case "save_10", "save_100", "save_one", "save_recorded":
+	case "save_10", "save_100", "save_one", "save_one_of_1000", "save_recorded":
 		return b.save(ctx, operation, count)
 	case "load_10", "load_100":
 		source := client.ConfigSource(strings.Replace(operation, "load", "save", 1))
@@ -239,16 +239,19 @@ func (e *events) wait(count int) {
 	}
 }
 
-// save saves a document with new values each time; `save_one` changes one value of 100. `save_recorded`
+// save saves a document with new values each time; `save_one…` changes one value. `save_recorded`
 // (a save with history) is the same as `save_100` here, because the Go package saves without a history.
 func (b *bench) save(ctx context.Context, operation string, count int) []int64 {
 	leaves, source := 100, b.client.ConfigSource(operation)
-	if operation == "save_10" {
+	switch operation {
+	case "save_10":
 		leaves = 10
+	case "save_one_of_1000":
+		leaves = 1000
 	}
 	return timeCalls(count, func() {
 		b.saves++
-		must(source.Save(ctx, settingsOf(leaves, b.saves, operation == "save_one")))
+		must(source.Save(ctx, settingsOf(leaves, b.saves, strings.HasPrefix(operation, "save_one"))))
 	})
 }
 

@@ -4,17 +4,19 @@ from __future__ import annotations
 
 import dataclasses
 import itertools
+import os
 import sys
 import threading
 import time
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 import pydantic
 import yaml
-from protocol import commands, print_durations
+from protocol import SelfTimed, serve
 
-from gocore_etcd import Client, FileSource, config
+from gocore_etcd import Client, FileSource, Op, config
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -66,7 +68,8 @@ def is_in_zone(instance: Descriptor) -> bool:
 class Operations:
     """Each public method prepares an operation, and returns the call that is measured."""
 
-    def __init__(self, client: Client, folder: Path, size: int) -> None:
+    def __init__(self, endpoint: str, client: Client, folder: Path, size: int) -> None:
+        self._endpoint = endpoint
         self._client = client
         self._folder = folder
         self._size = size
@@ -99,6 +102,87 @@ class Operations:
         manager = config.Manager(self._name, SettingsModel, path=self._folder)
         manager.read()
         return lambda: manager.set("port", next(self._ports))
+
+    def update_model(self) -> Call:
+        """Change one value in a copy of the file."""
+        manager = config.Manager(self._copy_file("update").stem, SettingsModel, path=self._folder)
+        return lambda: manager.update(lambda settings: setattr(settings, "port", next(self._ports)))
+
+    def update_by_hand(self) -> Call:
+        """Do the same without this library, which loses the comments of the file."""
+        file = self._copy_file("by-hand")
+
+        def update() -> None:
+            settings = SettingsModel.model_validate(yaml.load(file.read_text(), yaml.CSafeLoader))
+            settings.port = next(self._ports)
+            file.write_text(yaml.dump(settings.model_dump(), Dumper=yaml.CSafeDumper))
+
+        return update
+
+    def read_list(self) -> Call:
+        """Read a file with a list of small maps."""
+        return self._manager_of_list().read
+
+    def update_list(self) -> Call:
+        """Change one item of that list."""
+        manager = self._manager_of_list()
+        return lambda: manager.update(lambda settings: settings["items"][3].update(a=-next(self._ports)))
+
+    def variables(self) -> Call:
+        """Read settings that all come from environment variables."""
+        os.environ.update({f"VARIABLES_VALUE_{number}": "1" for number in range(self._size)})
+        defaults = {f"value_{number}": 0 for number in range(self._size)}
+        return config.Manager("variables", defaults, path=self._folder, environment=True).read
+
+    def list_view(self) -> Call:
+        """List the keys of a view."""
+        view = self._client.kv.view(self._client.below("services", self._name))
+        view.wait_synced(self._size)
+        return view.list
+
+    def list_dict(self) -> Call:
+        """List the same keys in a dict."""
+        keys = {kv.key: kv for kv in self._client.kv.list(self._client.below("services", self._name)).kvs}
+        return lambda: list(keys.values())
+
+    def start_without_values(self) -> SelfTimed:
+        """Start a manager whose configuration was never stored."""
+        return self._start("never-stored")
+
+    def start_with_values(self) -> SelfTimed:
+        """Start a manager with a stored value."""
+        self._client.config_source("stored").save({"port": 2})
+        return self._start("stored")
+
+    def close_published(self) -> SelfTimed:
+        """Close a client that has published keys."""
+
+        def measure() -> int:
+            client = Client([self._endpoint])
+            with ThreadPoolExecutor(32) as threads:
+                kept = list(
+                    threads.map(lambda n: client.kv.publish(f"/bench/published/{n}", "", 15), range(self._size))
+                )
+            start = time.perf_counter_ns()
+            client.close()
+            del kept
+            return time.perf_counter_ns() - start
+
+        return SelfTimed(measure)
+
+    def delete_keys(self) -> SelfTimed:
+        """Delete as many keys."""
+        batches = [[f"/bench/plain/{n}" for n in range(first, first + 100)] for first in range(0, self._size, 100)]
+
+        def measure() -> int:
+            for batch in batches:
+                self._client.kv.txn(then=[Op.put(key, "") for key in batch])
+            start = time.perf_counter_ns()
+            for batch in batches:
+                self._client.kv.txn(then=[Op.delete(key) for key in batch])
+            return time.perf_counter_ns() - start
+
+        return SelfTimed(measure)
 
     def hit(self) -> Call:
         """Look up a value that exists."""
@@ -140,6 +224,28 @@ class Operations:
         subscription = view.on_change(lambda _instances: None)
         return lambda: (view, subscription)
 
+    def _copy_file(self, name: str) -> Path:
+        copy = self._folder / f"{name}.yaml"
+        copy.write_text((self._folder / f"{self._name}.yaml").read_text())
+        return copy
+
+    def _manager_of_list(self) -> config.Manager[dict[str, Any]]:
+        items = "".join(f"  - {{a: {number}, b: x}}\n" for number in range(self._size))
+        (self._folder / "list.yaml").write_text(f"items:\n{items}")
+        return config.Manager("list", {"items": []}, path=self._folder)
+
+    def _start(self, name: str) -> SelfTimed:
+        def measure() -> int:
+            manager = config.Manager(name, {"port": 1}, source=self._client.config_source(name))
+            start = time.perf_counter_ns()
+            manager.read()
+            manager.start_watch()
+            took = time.perf_counter_ns() - start
+            manager.stop_watch()
+            return took
+
+        return SelfTimed(measure)
+
     def _view(self) -> ServiceView:
         view = self._client.service_view(self._name)
         view.wait_synced(self._size)
@@ -164,30 +270,11 @@ class Operations:
         return reload
 
 
-def time_per_call(call: Call, milliseconds: int) -> int:
-    """Return the processor time of one call in nanoseconds. Reads the clock rarely, because that takes time too."""
-    start, until = time.process_time_ns(), time.perf_counter_ns() + milliseconds * 1_000_000
-    calls = 0
-    while time.perf_counter_ns() < until or not calls:
-        batch = calls // 4 + 1
-        for _ in range(batch):
-            call()
-        calls += batch
-    return (time.process_time_ns() - start) // calls
-
-
 def main() -> None:
     """Run the commands."""
     endpoint, folder, operation, size = sys.argv[1:]
     with Client([endpoint]) as client:
-        print_durations([])
-        for what, number in commands():
-            if what == "prepare":
-                call = getattr(Operations(client, Path(folder), int(size)), operation)()
-                call()
-                print_durations([])
-            else:
-                print_durations([time_per_call(call, number)])
+        serve(getattr(Operations(endpoint, client, Path(folder), int(size)), operation))
 
 
 main()

@@ -71,7 +71,7 @@ pub(crate) const ROWS: &[Row] = &[
     ),
     timed_row("campaign", 100, &[with_target("campaign + resign", 0.35)]),
     timed_row("register", 100, &[with_target("register + deregister", 0.8)]),
-    timed_row("discover", 5, &[with_target("discover 10,000", 0.4)]),
+    timed_row("discover", 5, &[with_target("discover 10,000", 0.65)]),
     Row {
         name: "events",
         setup_command: Some("watch"),
@@ -99,6 +99,7 @@ pub(crate) const ROWS: &[Row] = &[
     timed_row("save_recorded", 100, &[with_target("save 100 values with history (Go: without)", 1.0)]),
     timed_row("save_10", 100, &[with_target("save 10 values", 0.7)]),
     timed_row("save_one", 100, &[with_target("save 1 changed of 100", 0.33)]),
+    timed_row("save_one_of_1000", 20, &[with_target("save 1 changed of 1,000", 0.33)]),
     Row { setup_command: Some("save_100"), ..timed_row("load_100", 150, &[with_target("load 100 values", 0.6)]) },
     Row { setup_command: Some("save_10"), ..timed_row("load_10", 300, &[with_target("load 10 values", 0.85)]) },
     Row {

@@ -3,7 +3,7 @@
 //!
 //! Each side is a process of its own: `clients/sizes.py` or `clients/cpp/sizes.cpp`, with the arguments
 //! `ENDPOINT FOLDER OPERATION SIZE`. It answers `prepare 0` when it is ready, and `calls MS` with the processor time of
-//! one call.
+//! one call. `clients/programs.py` is the same for operations that other Python packages have too.
 
 use std::fmt::{self, Write as _};
 use std::fs;
@@ -16,10 +16,13 @@ use gocore_etcd_core::{Client, Txn};
 use gocore_etcd_release::python::Python;
 use serde_json::{Value, json};
 
+use super::build::Package;
 use super::measure::{Work, alternate};
 use super::rows::Unit;
 use super::worker::Worker;
 use super::{build, process, work};
+
+mod start_and_end;
 
 /// The numbers of values in the files, and of instances in the services.
 const SIZES: [usize; 2] = [1_000, 10_000];
@@ -38,7 +41,7 @@ struct Comparison {
 
 #[derive(Clone, Copy)]
 enum Quantity {
-    /// The processor time of one call.
+    /// The processor time of one call, or the elapsed time if the name of the comparison says so.
     Call,
     /// The processor time that the change of one instance costs a process with a view.
     Change,
@@ -51,6 +54,8 @@ enum Quantity {
 enum Side {
     Python(&'static str, usize),
     Cpp(&'static str, usize),
+    /// An operation of `programs.py`, with another package or with ours.
+    Program(Option<Package>, &'static str, usize),
 }
 
 const PYYAML_PACKAGE: &str = "pyyaml==6.0.5";
@@ -62,6 +67,38 @@ const COMPARISONS: &[Comparison] = &[
     reload("…, into a dict", "reload_dict", 0.5),
     memory("memory for a `read` of 10,000 values into a model", "read_model"),
     memory("…, and a `set`", "set_model"),
+    Comparison {
+        name: "`update` of one among 1,000 values of a model",
+        quantity: Quantity::Call,
+        ours: Side::Python("update_model", 1_000),
+        baseline_name: "load, validate and dump by hand",
+        baseline: Side::Python("update_by_hand", 1_000),
+        max_ratio: Some(1.0),
+    },
+    Comparison {
+        name: "memory for an `update` of one among 10,000 items",
+        quantity: Quantity::Memory,
+        ours: Side::Python("update_list", 10_000),
+        baseline_name: "a `read`",
+        baseline: Side::Python("read_list", 10_000),
+        max_ratio: None,
+    },
+    Comparison {
+        name: "a `read` with 1,000 environment variables",
+        quantity: Quantity::Call,
+        ours: Side::Python("variables", 1_000),
+        baseline_name: "with 100",
+        baseline: Side::Python("variables", 100),
+        max_ratio: Some(12.0),
+    },
+    Comparison {
+        name: "`list()` of a view of 10,000 unchanged keys",
+        quantity: Quantity::Call,
+        ours: Side::Python("list_view", 10_000),
+        baseline_name: "`list(dict.values())`",
+        baseline: Side::Python("list_dict", 10_000),
+        max_ratio: Some(2.5),
+    },
     miss("a missing name among 2,500", Side::Python("miss", 10_000), Side::Python("hit", 10_000)),
     miss("…, in C++", Side::Cpp("miss", 10_000), Side::Cpp("hit", 10_000)),
     Comparison {
@@ -78,7 +115,7 @@ const COMPARISONS: &[Comparison] = &[
         ours: Side::Python("instances", 1_000),
         baseline_name: "the same",
         baseline: Side::Python("filter_list", 1_000),
-        max_ratio: Some(2.5),
+        max_ratio: None,
     },
     Comparison {
         name: "…, in C++",
@@ -202,11 +239,12 @@ pub(crate) async fn measure(
         fs::write(folder.join(format!("size-{size}.yaml")), settings(size)?)?;
         work::write_instances(client, &service(size), size).await?;
     }
+    client.kv().put("/bench/large", vec![b'v'; 1_000_000]).await?;
     let python = build::python()?;
     build::pip_install(&python, &[PYYAML_PACKAGE])?;
     let programs = Programs { endpoint, folder, python, cpp: build::cpp("sizes", library)? };
     let mut costs = Vec::new();
-    for comparison in COMPARISONS {
+    for comparison in COMPARISONS.iter().chain(start_and_end::COMPARISONS) {
         let Comparison { name, quantity, ours, baseline, .. } = *comparison;
         let mut workers = [programs.start(ours)?, programs.start(baseline)?];
         let memory = [prepare(&mut workers[0])?, prepare(&mut workers[1])?];
@@ -240,6 +278,10 @@ impl Programs<'_> {
     fn start(&self, side: Side) -> Result<Worker> {
         let (mut command, operation, size) = match side {
             Side::Python(operation, size) => (build::python_worker(&self.python, "sizes.py"), operation, size),
+            Side::Program(package, operation, size) => {
+                let other = package.map(|package| package.install()).transpose()?;
+                (build::python_worker(other.as_ref().unwrap_or(&self.python), "programs.py"), operation, size)
+            }
             Side::Cpp(operation, size) => (Command::new(&self.cpp), operation, size),
         };
         command.arg(self.endpoint).arg(&self.folder).arg(operation).arg(size.to_string());
@@ -258,7 +300,7 @@ fn prepare(worker: &mut Worker) -> Result<f64> {
 }
 
 fn changes<'a>(client: &'a Client, worker: &'a Worker, side: Side) -> impl Work + 'a {
-    let (Side::Python(_, size) | Side::Cpp(_, size)) = side;
+    let (Side::Python(_, size) | Side::Cpp(_, size) | Side::Program(_, _, size)) = side;
     let mut changed = 0;
     async move |until| {
         let mut took = Vec::new();

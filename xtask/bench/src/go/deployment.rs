@@ -33,7 +33,8 @@ impl Deployment {
     /// Starts the members with fsync and etcd's default timing, as users run them.
     pub(super) async fn start(members: usize, security: Security) -> Deployment {
         let pki = (security != Security::None).then(Pki::new);
-        let mut server = ServerOptions::new().flag("--unsafe-no-fsync=false");
+        // The Go package needs an operation for each value that it saves.
+        let mut server = ServerOptions::new().flag("--unsafe-no-fsync=false").flag("--max-txn-ops=1024");
         if let Some(pki) = &pki {
             server = server.tls(pki);
         }

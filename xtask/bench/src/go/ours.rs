@@ -104,7 +104,9 @@ impl Bench {
                 }
                 Ok(vec![start.elapsed()])
             }
-            "save_10" | "save_100" | "save_one" | "save_recorded" => self.save(operation, count).await,
+            "save_10" | "save_100" | "save_one" | "save_one_of_1000" | "save_recorded" => {
+                self.save(operation, count).await
+            }
             "load_10" | "load_100" => {
                 let source = self.source(&operation.replace("load", "save"))?;
                 time_each(count, async || source.load().await).await
@@ -229,10 +231,14 @@ impl Bench {
         Ok(self.sources[name].clone())
     }
 
-    /// Saves a document with new values each time; `save_one` changes one value of 100, and `save_recorded` also
+    /// Saves a document with new values each time; `save_one…` changes one value, and `save_recorded` also
     /// records the version in the history.
     async fn save(&mut self, operation: &str, count: usize) -> RoundDurations {
-        let value_count = if operation == "save_10" { 10 } else { 100 };
+        let value_count = match operation {
+            "save_10" => 10,
+            "save_one_of_1000" => 1000,
+            _ => 100,
+        };
         let mut source = self.source(operation)?;
         if operation == "save_recorded" {
             source = source.with_history(gocore_etcd_core::config::HistoryOptions::default())?;
@@ -240,7 +246,7 @@ impl Bench {
         let saves = &mut self.saves;
         let save = async || {
             *saves += 1;
-            let document = Document::from_serialize(&settings(value_count, *saves, operation == "save_one"))?;
+            let document = Document::from_serialize(&settings(value_count, *saves, operation.starts_with("save_one")))?;
             source.save(&document).await
         };
         time_each(count, save).await
