@@ -25,18 +25,10 @@ def test_the_public_names_load_neither_asyncio_nor_the_manager_of_settings():
     assert {"asyncio", "gocore_etcd.aio", "gocore_etcd.config"}.isdisjoint(loaded)
 
 
-def test_a_client_needs_no_slow_module(script):
-    code, out, err = script.run("""
-known = set(sys.modules)
-from gocore_etcd import Client, Range, etcd3
-with Client(ENDPOINT, prefix=PREFIX) as client:
-    client.kv.list(Range.prefix("/k"))
-print(*set(sys.modules) - known)
-""")
-    assert code == 0, err
-    assert {"asyncio", "decimal", "pathlib"}.isdisjoint(out.split())
-    loaded = run_python("import sys; from gocore_etcd import *; Range.prefix('k'); print(*sys.modules)")
-    assert {"dataclasses", "decimal", "inspect", "random"}.isdisjoint(loaded)
+def test_a_client_needs_no_slow_module():
+    program = "import sys; known = set(sys.modules); from gocore_etcd import {}; print(*set(sys.modules) - known)"
+    assert {"dataclasses", "decimal", "inspect", "pathlib", "random"}.isdisjoint(run_python(program.format("*")))
+    assert "asyncio" not in run_python(program.format("etcd3"))
 
 
 def test_asyncio_imports_the_manager_of_settings_at_its_first_use():

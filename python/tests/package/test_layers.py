@@ -12,7 +12,7 @@ INTERNAL = "gocore_etcd._internal"
 ROOT = Path(gocore_etcd.__file__).parent.parent
 
 ORDERS = {
-    INTERNAL: ["arguments", "process", "waiting", "handlers", "client", "held"],
+    INTERNAL: ["frozen", "arguments", "process", "waiting", "handlers", "client", "held"],
     f"{INTERNAL}.config": ["convert", "defaults"],
 }
 """The lowest parts of a package, from the bottom up. Its other parts are on top of them."""

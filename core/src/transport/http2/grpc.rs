@@ -16,6 +16,8 @@ const OK: &str = "0";
 
 /// The prefix of a message: one byte for compression, four for the length.
 pub(in crate::transport) const FRAME_PREFIX_LEN: usize = 5;
+/// How much memory is taken for a message before its bytes have arrived.
+const MAX_RESERVED_LEN: usize = 16 << 20;
 
 /// The head of a request: method, path and headers.
 pub(in crate::transport) fn head(method: &'static str) -> Request<()> {
@@ -72,6 +74,8 @@ pub(in crate::transport) async fn read_unary_response(
             Ok(data) => {
                 frame.extend_from_slice(&data);
                 check_frame(&frame, max_len)?;
+                // Growing in steps would copy a large message, and touch twice its memory.
+                frame.reserve(length(&frame).unwrap_or(0).min(MAX_RESERVED_LEN).saturating_sub(frame.len()));
             }
             Err(part) => trailers = part.into_trailers().unwrap_or_default(),
         }
