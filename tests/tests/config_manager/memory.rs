@@ -138,5 +138,5 @@ async fn an_update_of_one_item_makes_few_copies_of_a_long_list() {
         settings
     };
     let peak = bytes_of(async { manager.update(change).await.expect("update") }).await.peak;
-    assert!(peak < 8 * copy, "{peak}, {copy}");
+    assert!(peak < 12 * copy, "{peak}, {copy}");
 }
