@@ -50,7 +50,7 @@ async fn the_prometheus_text_has_each_metric_and_escapes_keys() {
     status.locks.extend(["held", "suspect", "lost", "released"].map(|state| holding("k", state, 0.0)));
     let metrics = monitor.metrics();
     metrics.record_request("kv.get", Duration::ZERO, None);
-    metrics.record_request::<()>("kv.get", Duration::ZERO, &Err(Error::new(ErrorKind::DeadlineExceeded, "kv.get")));
+    metrics.record_request("kv.get", Duration::ZERO, Some(&Error::new(ErrorKind::DeadlineExceeded, "kv.get")));
     metrics.record_retry("kv.get");
     metrics.record_endpoint_change("http://127.0.0.1:1".to_owned(), "down");
     metrics.record_endpoint_change("http://removed:1".to_owned(), "down");
