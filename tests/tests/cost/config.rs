@@ -19,7 +19,7 @@ fn leaves(count: usize, value: i64) -> Document {
 async fn a_load_is_at_most_one_request_for_a_thousand_leaves_and_no_proposal() {
     let server = MeteredServer::start().await;
     let source = warm_client(&server).await.config_source("app").expect("source");
-    for (size, requests) in [(1000, 1), (3000, 2), (3001, 3)] {
+    for (size, requests) in [(1000, 1), (1001, 2), (5000, 2)] {
         without_timers(Box::pin(source.save(&leaves(size, 1)))).await.expect("save");
         let cost = cost_of(&server, async || drop(source.load().await.expect("load")));
         assert_eq!(cost.await, (requests, 0), "{size} leaves");
