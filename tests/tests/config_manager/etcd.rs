@@ -105,15 +105,17 @@ async fn a_manager_waits_for_values_that_were_deleted_just_before_its_start() {
             client.kv().put("/other", "").await.expect("put");
         }
     };
-    for (before, after, is_compacted) in [(0, 0, false), (0, 3, false), (30, 70, false), (0, 0, true)] {
+    for (before, after, is_compacted) in
+        [(0, 0, false), (0, 3, false), (30, 70, false), (0, 0, true), (0, 5, true), (0, 17, true)]
+    {
         let source = client.config_source(&format!("app-{before}-{after}-{is_compacted}")).expect("a source");
         let key = format!("{}/host", source.name());
         client.kv().put(key.clone(), "old").await.expect("put");
         write_others(before).await;
+        let revision = client.cluster().revision().await.expect("revision");
         client.kv().delete(Range::key(key)).await.expect("delete");
         write_others(after).await;
         if is_compacted {
-            let revision = client.cluster().revision().await.expect("revision");
             server.client().await.compact(revision, None).await.expect("compact");
         }
         let manager = manager(settings("default", 80)).source(source);

@@ -10,6 +10,9 @@ use crate::transport::CallKind;
 /// needs about a second for the first.
 const MAX_DISTANCES: [i64; 5] = [16_384, 1024, 64, 8, 1];
 
+/// A compaction up to this many revisions ago is located exactly, by bisection.
+const MAX_SEARCHED_DISTANCE: i64 = 64;
+
 /// Whether there were keys below `prefix` shortly before `revision`. Sends one request, unless etcd has compacted.
 ///
 /// It misses a document whose life, in revisions, was shorter than a quarter of the time since its deletion.
@@ -23,11 +26,27 @@ pub(super) async fn had_values(kv: &KvClient, prefix: &str, revision: i64) -> Re
         let found = kv.commit(txn.map(first_key).fold(Txn::new(), Txn::then), CallKind::ReadOfHistory).await?;
         Ok(found.results.into_iter().flat_map(OpResult::into_kvs).next().is_some())
     };
-    let mut result: Result<bool> = Ok(true);
+    let is_compacted = |result: &Result<bool>| result.as_ref().is_err_and(|error| error.kind() == ErrorKind::Compacted);
+    let mut result = Ok(true);
+    let mut readable = 0;
+    let mut compacted = 0;
     for max_distance in MAX_DISTANCES {
         result = look_back(max_distance).await;
-        if !result.as_ref().is_err_and(|error| error.kind() == ErrorKind::Compacted) {
+        if !is_compacted(&result) {
+            readable = max_distance;
             break;
+        }
+        compacted = max_distance;
+    }
+    // Few revisions may have passed since the deletion, so the oldest one that is left must be read.
+    while matches!(result, Ok(false)) && (readable + 2..=MAX_SEARCHED_DISTANCE).contains(&compacted) {
+        let middle = readable + (compacted - readable) / 2;
+        let found = look_back(middle).await;
+        if is_compacted(&found) {
+            compacted = middle;
+        } else {
+            readable = middle;
+            result = found;
         }
     }
     result
