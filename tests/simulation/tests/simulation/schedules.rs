@@ -3,7 +3,6 @@
 
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::thread;
-use std::time::{Duration, Instant};
 
 use gocore_etcd_simulation::scenarios::{self, REGRESSIONS, Scenario};
 use gocore_etcd_simulation::world::Options;
@@ -11,17 +10,16 @@ use gocore_etcd_simulation::world::Options;
 /// The seed of the first schedule. The same ones run every time, so that a failure belongs to a change of the code.
 /// `cargo xtask simulate` draws new ones.
 const FIRST_SEED: u64 = 1;
-/// How many schedules run, and after which time no more are started.
+/// How many schedules run, however slow the machine is.
 const SCHEDULES: u64 = 1000;
-const MAX_DURATION: Duration = Duration::from_secs(60);
 
 #[test]
 fn every_guarantee_holds_in_random_schedules() {
-    let (start_time, next) = (Instant::now(), AtomicU64::new(0));
+    let next = AtomicU64::new(0);
     thread::scope(|scope| {
         for _ in 0..thread::available_parallelism().map_or(1, usize::from) {
             scope.spawn(|| {
-                while start_time.elapsed() < MAX_DURATION {
+                loop {
                     let number = next.fetch_add(1, Ordering::Relaxed);
                     if number >= SCHEDULES {
                         return;
@@ -31,7 +29,6 @@ fn every_guarantee_holds_in_random_schedules() {
             });
         }
     });
-    println!("{} schedules in {:.1?}", next.into_inner().min(SCHEDULES), start_time.elapsed());
 }
 
 #[test]
