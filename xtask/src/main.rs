@@ -41,8 +41,9 @@ enum Command {
     Docs,
     /// Write include/gocore_etcd.h and ffi/abi/symbols.txt from the sources
     Header(ForwardedArgs),
-    /// Run the tests against a real etcd. --all: also those that take long. --serial: one at a time. Other
-    /// arguments are those of `cargo test`
+    /// Run the tests against a real etcd. --all: also those that take long. --serial: one at a time.
+    /// --separate-builds, --no-separate-builds: only or without those of the packages, the simulation and the
+    /// benchmark. Other arguments are those of `cargo test`
     Test(ForwardedArgs),
     /// Run the tests, and show which lines of Rust they reach, also from C and Python. Takes the arguments of `test`
     Coverage(ForwardedArgs),

@@ -23,6 +23,12 @@ const ALL: &str = "--all";
 const INCLUDE_IGNORED: &str = "--include-ignored";
 /// The flag that runs one test at a time. Some faults show only on an idle machine, where etcd answers at once.
 const SERIAL: &str = "--serial";
+/// The flags that divide all tests in two halves, for two machines. Separate builds are those of the packages, the
+/// simulation and the benchmark.
+const SEPARATE_BUILDS: &str = "--separate-builds";
+const NO_SEPARATE_BUILDS: &str = "--no-separate-builds";
+/// The test program that builds the packages.
+const PACKAGES: &str = "--test dist";
 
 /// How many tests run at the same time. More than there are cores, because tests mostly wait, for example for a lease
 /// to expire or a leader to be elected.
@@ -52,10 +58,16 @@ impl Parallelism {
 }
 
 pub(crate) fn run(args: &[String]) -> Result<ExitCode> {
-    let all = env::var_os("GOCORE_ETCD_ALL").is_some() || args.iter().any(|arg| arg == ALL);
-    let is_serial = args.iter().any(|arg| arg == SERIAL);
-    let args: Vec<_> = args.iter().filter(|arg| *arg != ALL && *arg != SERIAL).cloned().collect();
-    let parallelism = Parallelism::of(is_serial, args.is_empty());
+    let has = |flag: &str| args.iter().any(|arg| arg == flag);
+    let all = env::var_os("GOCORE_ETCD_ALL").is_some() || has(ALL);
+    let is_own_flag = |arg: &str| [ALL, SERIAL, SEPARATE_BUILDS, NO_SEPARATE_BUILDS].contains(&arg);
+    let mut args: Vec<_> = args.iter().filter(|arg| !is_own_flag(arg)).cloned().collect();
+    let is_ci = env::var_os("CI").is_some_and(|ci| ci == "true");
+    let tests_other_builds = has(SEPARATE_BUILDS) || (all || is_ci) && args.is_empty() && !has(NO_SEPARATE_BUILDS);
+    if has(SEPARATE_BUILDS) {
+        args.splice(..0, PACKAGES.split(' ').map(str::to_owned));
+    }
+    let parallelism = Parallelism::of(has(SERIAL), args.is_empty());
     let Etcd { path, description: etcd } = Etcd::find()?;
     println!("{etcd}");
     let report_dir = tempfile::tempdir()?;
@@ -73,7 +85,8 @@ pub(crate) fn run(args: &[String]) -> Result<ExitCode> {
     unsafe { libc::signal(libc::SIGINT, libc::SIG_DFL) };
     let mut results = Results::default();
     let mut tested = if args.is_empty() {
-        programs::all(with_env, all, parallelism.programs, &mut results)
+        let left_out = has(NO_SEPARATE_BUILDS).then_some(PACKAGES);
+        programs::all(with_env, all, left_out, parallelism.programs, &mut results)
     } else {
         let args = if all { with_ignored_tests(&args) } else { args.clone() };
         programs::selected(with_env(command(&args)), &mut results)
@@ -81,7 +94,7 @@ pub(crate) fn run(args: &[String]) -> Result<ExitCode> {
     let any_was_run = results.failures.any_was_run();
     // It names commands of `cargo xtask test`, which do not run the following tests.
     let failures = results.failures.to_string();
-    if (all || env::var_os("CI").is_some_and(|ci| ci == "true")) && args.is_empty() && any_was_run {
+    if tests_other_builds && any_was_run {
         // The simulation and the benchmark are built separately, so their tests run separately.
         for test in [simulate::test_command(), Ok(cargo(&["test", "--locked", "--package", "gocore-etcd-bench"]))] {
             tested = tested.and(test.and_then(|test| programs::selected(test, &mut results)));

@@ -48,19 +48,20 @@ pub(super) fn selected(test: Command, results: &mut Results) -> Result<()> {
 
 /// Builds everything, and then runs all tests: `at_a_time` programs in parallel. The output of each is printed when it has
 /// exited. They run without cargo, which would let each wait while a test of another one builds something. `with_env`
-/// gives a command the environment of the tests.
+/// gives a command the environment of the tests. `left_out` names a program that does not run.
 ///
 /// # Errors
 /// If the tests do not build, or one fails.
 pub(super) fn all(
     with_env: impl Fn(Command) -> Command + Sync,
     includes_ignored: bool,
+    left_out: Option<&str>,
     at_a_time: usize,
     results: &mut Results,
 ) -> Result<()> {
     let test = |arg: &str| command(&[arg.to_owned()]);
     let messages = build_and_collect_messages(&mut test("--no-run"), &[])?;
-    let mut programs: Vec<_> = messages.iter().filter_map(program).collect();
+    let mut programs: Vec<_> = messages.iter().filter_map(program).filter(|(name, _)| left_out != Some(name)).collect();
     if includes_ignored {
         for (name, program) in &mut programs {
             program.arg(INCLUDE_IGNORED);
