@@ -78,6 +78,15 @@ def test_the_timeout_of_a_read_leaves_an_overlay_its_last_known_values(make_mana
         answers.release()
 
 
+def test_reads_with_a_short_timeout_see_that_an_overlay_was_deleted(client, make_manager, until):
+    overlay = client.config_source("app")
+    overlay.save({"port": 2})
+    settings = make_manager({"port": 1}, overlays=[overlay])
+    assert settings.read() == {"port": 2}
+    client.kv.delete(f"{overlay.name}/port")
+    until(lambda: settings.read(timeout=1) == {"port": 1}, "the default applies")
+
+
 def test_a_directory_must_exist_unless_its_file_is_optional(tmp_path):
     missing = tmp_path / "ect"
     with pytest.raises(NotFoundError, match="no directory"):
