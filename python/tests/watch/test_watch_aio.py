@@ -195,7 +195,7 @@ def test_handlers_run_in_the_loop_one_at_a_time_and_in_order(run_with_aio_client
     run_with_aio_client(scenario)
 
 
-def test_a_plain_handler_needs_no_task_and_what_it_returns_is_awaited_before_the_next_event(
+def test_a_plain_handler_has_a_task_and_what_it_returns_is_awaited_before_the_next_event(
     run_with_aio_client, client, watched_range
 ):
     async def scenario(ours):
@@ -207,7 +207,7 @@ def test_a_plain_handler_needs_no_task_and_what_it_returns_is_awaited_before_the
 
         def handler(update):
             if isinstance(update, Connected):
-                steps.append(("connected", asyncio.current_task(), variable.get()))
+                steps.append(("connected", asyncio.current_task() is not None, variable.get()))
             if not isinstance(update, Changes):
                 return None
             variable.set("the handler's")
@@ -220,7 +220,7 @@ def test_a_plain_handler_needs_no_task_and_what_it_returns_is_awaited_before_the
             write_while_the_loop_is_blocked(client, 2)
             await loop_until(lambda: len(steps) == 5)
         finished = [("finished", number, "the handler's") for number in (1, 2)]
-        assert steps == [("connected", None, "unset"), "called", finished[0], "called", finished[1]]
+        assert steps == [("connected", True, "unset"), "called", finished[0], "called", finished[1]]
 
     run_with_aio_client(scenario)
 
