@@ -2,6 +2,7 @@
 // order. With `PROXY slow` or `PROXY held` after that, the test delays or holds back etcd's responses.
 #include "check.hpp"
 
+#include <atomic>
 #include <future>
 
 /// Without the order, a third of the rounds or more go wrong.
@@ -113,6 +114,22 @@ static void test_a_release_follows_the_guarded_writes(const etcd::Client &client
         CHECK(client.lock(name, {30s, 60s}).is_held());
 }
 
+static void test_the_end_of_a_leaders_work_follows_its_writes(char **argv)
+{
+    Recorder<std::string> errors;
+    const auto client = etcd::Client::connect(config_of(argv));
+    const auto work = [&](const etcd::Leadership &leadership) {
+        const auto record = [&](int64_t, const etcd::Error &error) { errors.add(error ? error.what() : ""); };
+        for (int n = 1; n <= rounds; ++n)
+            leadership.put_async("/led", std::to_string(n), {}, record);
+        return etcd::Run::done;
+    };
+    const auto run = client.run_as_leader("work", "me", {}, work, [](int64_t) {});
+    for (int n = 0; n < rounds; ++n)
+        CHECK(errors.nth(n).empty());
+    CHECK(value_of(client, "/led") == std::to_string(rounds));
+}
+
 static void test_closing_finishes_the_queue_and_the_result_behind_it(char **argv, const etcd::Client &observer)
 {
     const auto client = etcd::Client::connect(config_of(argv));
@@ -182,6 +199,36 @@ static void test_a_write_that_times_out_while_it_waits_is_not_sent()
     CHECK(gated->saved.nth(0) == R"({"n":1})" && gated->saved.nth(1) == R"({"n":3})");
 }
 
+/// It cannot be reached, which a load finds out only when the gate opens.
+struct UnreachableSource : GatedSource {
+    std::atomic<int> loads{0};
+
+    std::string load(etcd::Error &error) override
+    {
+        ++loads;
+        opened.wait();
+        error = etcd::Error(GOCORE_ETCD_STATUS_UNAVAILABLE, "no answer");
+        return "";
+    }
+};
+
+static void test_the_writes_of_a_manager_fail_together_in_an_outage()
+{
+    const auto unreachable = std::make_shared<UnreachableSource>();
+    const auto source = etcd::ConfigSource::custom(unreachable);
+    etcd::ConfigManagerSettings settings;
+    settings.source = &source;
+    Recorder<bool> failures;
+    const auto manager = etcd::ConfigManager::create(settings);
+    for (int n = 0; n < rounds; ++n)
+        manager.set_async("n", n, {}, [&](const etcd::Error &error) { failures.add(bool(error)); });
+    unreachable->gate.set_value();
+    for (int n = 0; n < rounds; ++n)
+        CHECK(failures.nth(n));
+    // The second write may have been called after the first was sent.
+    CHECK(unreachable->loads <= 2);
+}
+
 static void meet_the_test(const char *event)
 {
     std::printf("{\"event\": \"%s\"}\n", event);
@@ -223,9 +270,11 @@ int main(int argc, char **argv)
     if (argc == 2) {
         test_every_kind_of_write(client);
         test_a_release_follows_the_guarded_writes(client);
+        test_the_end_of_a_leaders_work_follows_its_writes(argv);
         test_closing_finishes_the_queue_and_the_result_behind_it(argv, client);
         test_sources_and_managers(client);
         test_a_write_that_times_out_while_it_waits_is_not_sent();
+        test_the_writes_of_a_manager_fail_together_in_an_outage();
         return 0;
     }
     config.endpoints = {argv[2]};
