@@ -6,6 +6,7 @@ use gocore_etcd_core::config::{Document, Manager};
 use gocore_etcd_tests::Server;
 use gocore_etcd_tests::fixtures::client_of;
 use serde::{Deserialize, Serialize};
+use serde_json::json;
 
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
@@ -49,5 +50,23 @@ async fn the_spellings_of_a_field_are_one_section_and_other_names_stay_apart() {
         assert_eq!(*with_defaults.read().await.expect(stored), expected, "{stored}");
         let without = Manager::<Settings>::without_defaults("app").source(source.clone()).load().await.expect(stored);
         assert_eq!(*without.get(), expected, "{stored}");
+    }
+}
+
+#[tokio::test]
+async fn without_a_type_only_sections_with_a_name_of_the_default_are_joined() {
+    let server = Server::plain().await;
+    let source = client_of(&server).await.config_source("app").expect("a source");
+    let twins = json!({"email": {"a": 1}, "e_mail": {"a": 2}});
+    let loggers = json!({"my_app": "INFO", "my_app.web": "WARN", "myapp.db": "DEBUG"});
+    for (defaults, stored, expected) in [
+        (json!({"e_mail": {"a": 0}}), &twins, &json!({"e_mail": {"a": 2}})),
+        (json!({"e_mail": {}}), &twins, &twins),
+        (json!({"e_mail": null}), &twins, &twins),
+        (json!({"my_app": "INFO"}), &loggers, &loggers),
+    ] {
+        source.save(&Document::from_serialize(stored).expect("a map")).await.expect("save");
+        let read = Manager::new("app", defaults.clone()).source(source.clone()).read().await;
+        assert_eq!(*read.expect("read"), *expected, "{defaults}");
     }
 }

@@ -76,9 +76,11 @@ fn a_value_that_cannot_be_converted_is_refused() {
 
 #[test]
 fn only_strict_gives_the_maps_in_a_list_the_kinds_of_other_items() {
-    for yaml in ["rules: [{equals: '01234'}, {equals: [640, 480]}, plain]", "hosts: [{zip: {a: 1}}]"] {
+    for yaml in ["rules: [{equals: '01234'}, {equals: [640, 480]}]", "hosts: [{zip: {a: 1}}]"] {
         assert_accepted(yaml, false, yaml);
     }
+    let refused = converted("hosts: [plain]", false).1.refused;
+    assert!(refused.len() == 1 && refused[0].starts_with("hosts[0]: expected a map, found a string"), "{refused:?}");
     assert_accepted("ports: ['81']", false, "ports: [81]");
     assert_accepted("rules: [{equals: '81'}]", true, "rules: [{equals: 81}]");
     let refused = converted("hosts: [{zip: a}, {zip: {a: 1}}]", true).1.refused;
