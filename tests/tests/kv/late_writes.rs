@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use gocore_etcd_core::bridge::{CancelToken, Operation, Runtime, Timeout};
-use gocore_etcd_core::{Client, Compare, ErrorKind, Lock, Op, OpResult, Result, Txn, TxnResult};
+use gocore_etcd_core::{Client, Cmp, Compare, ErrorKind, Lock, Op, OpResult, Result, Txn, TxnResult};
 use gocore_etcd_tests::Server;
 use gocore_etcd_tests::fixtures::{client, without_timers};
 use gocore_etcd_tests::relay::{self, Action, Interceptor, Status};
@@ -135,6 +135,17 @@ async fn a_write_without_room_for_fences_costs_one_request_after_an_unanswered_o
         setup.deliver().await;
         assert_eq!(setup.direct.kv().get("/k").await.expect("get"), None);
     }
+}
+
+#[tokio::test]
+async fn a_put_without_an_answer_does_not_land_after_a_condition_has_missed_it() {
+    let setup = Setup::new().await;
+    setup.put_without_answer().await;
+    let if_stored =
+        Txn::new().guarded_by(&setup.lock).when(Compare::version("/k", Cmp::Greater, 0)).then(Op::put("/billed", ""));
+    assert!(!setup.ours.kv().commit(if_stored).await.expect("commit").succeeded);
+    setup.deliver().await;
+    assert_eq!(setup.direct.kv().get("/k").await.expect("get"), None);
 }
 
 #[tokio::test]
