@@ -1,6 +1,6 @@
 use super::*;
 
-const TIMEOUT: Duration = Duration::from_secs(10);
+const TIMEOUT: Duration = Duration::from_secs(8);
 
 /// The size after a first page whose keys and values have `bytes` each.
 fn after_first_page(bytes: usize, took: Duration) -> PageSize {
@@ -12,10 +12,10 @@ fn after_first_page(bytes: usize, took: Duration) -> PageSize {
 }
 
 #[test]
-fn a_page_is_limited_by_its_keys_its_bytes_and_its_time() {
-    assert_eq!(after_first_page(0, Duration::ZERO).limit(), MAX_KEYS);
+fn a_page_is_limited_by_its_growth_its_bytes_and_its_time() {
+    assert_eq!(after_first_page(0, Duration::ZERO).limit(), 10_000);
     assert_eq!(after_first_page(1024, Duration::from_millis(5)).limit(), 8192);
-    assert_eq!(after_first_page(100, Duration::from_secs(1)).limit(), 5000);
+    assert_eq!(after_first_page(100, Duration::from_millis(250)).limit(), 4000);
     assert_eq!(after_first_page(100, TIMEOUT).limit(), MIN_KEYS);
 }
 
