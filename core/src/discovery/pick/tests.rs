@@ -4,7 +4,8 @@ use std::hash::Hasher;
 
 use super::*;
 use crate::discovery::instance_list::{ListBuilder, MAX_CHUNK_LEN};
-use crate::discovery::listed_instance::Chooser::Call;
+use crate::discovery::listed_instance::AVOID_DURATION;
+use crate::discovery::listed_instance::Chooser::{Call, Pick};
 use crate::discovery::round_robin::MAX_POSITIONS;
 use crate::discovery::service_call::ServiceCall;
 
@@ -63,6 +64,23 @@ fn a_failed_instance_is_skipped_and_the_others_share_its_calls() {
         picker.pick_next(&List::default()).is_none()
             && picker.pick_with(&List::default(), &PickOptions::new().key("k"), Call).is_none()
     );
+}
+
+#[test]
+fn each_kind_of_pick_leaves_the_trial_of_an_avoided_instance_to_the_calls() {
+    let (any, by_key) = (PickOptions::new(), PickOptions::new().key("k"));
+    for options in [None, Some(&any), Some(&by_key)] {
+        let (all, picker) = (instances(["1"; 2]), Picker::new());
+        let call = || picker.pick_with(&all, options.unwrap_or(&any), Call);
+        let pick = || match options {
+            Some(options) => picker.pick_with(&all, options, Pick),
+            None => picker.pick_next(&all),
+        };
+        let avoided = call().expect("an instance");
+        avoided.health().record_failure(SuspendAwareInstant::now().minus(AVOID_DURATION));
+        assert!(shares(2, |_| pick()).contains_key(avoided.id.as_str()), "the trial of the picks: {options:?}");
+        assert!(shares(2, |_| call()).contains_key(avoided.id.as_str()), "the trial of the calls: {options:?}");
+    }
 }
 
 #[test]
