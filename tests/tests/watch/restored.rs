@@ -131,6 +131,30 @@ async fn all_watches_of_a_client_notice_a_restore_that_has_undone_the_put_in_a_s
     assert_eq!(replica.snapshots, 1);
 }
 
+/// The store is back at its revision and raft term, and only a change in another range has shown a put.
+#[tokio::test]
+async fn a_view_notices_a_restore_that_has_undone_the_put_in_a_change_of_another_watch() {
+    let mut server = Server::plain().await;
+    let proxy = Proxy::start(server.address());
+    let (watching, writing) = (client([proxy.endpoint()]).await, client_of(&server).await);
+    put(&writing, "/deleted/k").await;
+    let backup = server.back_up();
+    server.restart().await;
+    let view = watching.kv().view(Range::prefix("/deleted/")).expect("view");
+    view.wait_synced(1).await.expect("synced");
+    let (_watch, _, undone) = watch_after_five_changes(&watching, &writing).await;
+    writing.kv().delete("/deleted/k").await.expect("delete");
+    eventually(WAIT_TIMEOUT, "the view shows the deletion", async || view.is_empty().then_some(())).await;
+
+    proxy.reset_and_refuse_connections();
+    server.restore(backup);
+    server.restart().await;
+    while put(&writing, "/noise").await < undone + 5 {}
+    server.restart().await;
+    proxy.end_fault();
+    eventually(WAIT_TIMEOUT, "the view shows the backup", async || (view.len() == 1).then_some(())).await;
+}
+
 #[tokio::test]
 async fn a_put_that_its_own_transaction_deletes_does_not_make_a_restart_look_like_a_restore() {
     let mut server = Server::plain().await;
