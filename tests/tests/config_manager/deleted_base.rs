@@ -43,6 +43,14 @@ async fn a_deleted_optional_file_is_a_problem_until_a_read_applies_the_deletion(
 }
 
 #[tokio::test]
+async fn a_truncated_file_keeps_its_values_like_a_deleted_one() {
+    let directory = Directory::with("server: {port: 1}");
+    let manager = manager(settings("a", 80)).source(directory.optional_file());
+    assert_kept_after(&manager, async || directory.write("")).await;
+    assert_eq!(directory.read(), "");
+}
+
+#[tokio::test]
 async fn a_deleted_configuration_is_a_problem_until_it_is_stored_again() {
     let server = Server::plain().await;
     let client = client_of(&server).await;
