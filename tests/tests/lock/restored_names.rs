@@ -1,4 +1,6 @@
 //! A session uses the names of its keys again, so a restore can bring back a key whose name a newer contender has.
+//!
+//! Locks and elections are tested in turn. Copying a backup blocks the thread, so the other's requests could time out.
 
 use std::time::Duration;
 
@@ -9,7 +11,7 @@ use gocore_etcd_tests::{Proxy, Server};
 use tokio::time::timeout;
 
 use crate::fixtures::{WAIT_TIMEOUT, client_of, client_with_short_timeout};
-use crate::lock_or_election::{Kind, acquisition_result, for_lock_and_election};
+use crate::lock_or_election::{KINDS, Kind, acquisition_result};
 
 /// No lease expires during a test.
 const TTL: Duration = Duration::from_secs(600);
@@ -56,7 +58,7 @@ impl Setup {
 
 #[tokio::test]
 async fn a_call_during_a_restore_does_not_take_its_restored_key_for_a_new_one() {
-    for_lock_and_election(async |kind| {
+    for kind in KINDS {
         let mut setup = Setup::new().await;
         let first = kind.acquire(&setup.client, "k", TTL).await.expect("free");
         let waiter = kind.spawn_acquire(&client_of(&setup.server).await, "k", TTL);
@@ -72,13 +74,12 @@ async fn a_call_during_a_restore_does_not_take_its_restored_key_for_a_new_one() 
         let (again, released) = tokio::join!(timeout(WAIT_TIMEOUT, again), owner.release());
         released.expect("the backup has its key");
         assert!(again.expect("its turn").expect("acquire").token() > owner.token(), "it has queued behind the owner");
-    })
-    .await;
+    }
 }
 
 #[tokio::test]
 async fn two_waiters_do_not_wait_for_each_other_after_a_restore() {
-    for_lock_and_election(async |kind| {
+    for kind in KINDS {
         let mut setup = Setup::new().await;
         let other = client_of(&setup.server).await;
         let owner = kind.acquire(&other, "k", TTL).await.expect("free");
@@ -98,13 +99,12 @@ async fn two_waiters_do_not_wait_for_each_other_after_a_restore() {
         setup.reconnect().await;
         owner.release().await.expect("release");
         assert!(acquisition_result(theirs).await.expect("its turn").is_held());
-    })
-    .await;
+    }
 }
 
 #[tokio::test]
 async fn a_lost_owner_that_the_program_keeps_blocks_nobody() {
-    for_lock_and_election(async |kind| {
+    for kind in KINDS {
         let mut setup = Setup::new().await;
         let first = kind.acquire(&setup.client, "k", TTL).await.expect("free");
         let backup = setup.back_up().await;
@@ -115,8 +115,7 @@ async fn a_lost_owner_that_the_program_keeps_blocks_nobody() {
         setup.reconnect().await;
         kind.until_free(&client_of(&setup.server).await, "k", TTL).await;
         assert_eq!(kept.release().await.expect_err("the backup lacks it").kind(), ErrorKind::Lost);
-    })
-    .await;
+    }
 }
 
 #[tokio::test]
