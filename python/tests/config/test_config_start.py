@@ -83,7 +83,7 @@ def test_reads_with_a_short_timeout_see_that_an_overlay_was_deleted(client, make
     overlay.save({"port": 2})
     settings = make_manager({"port": 1}, overlays=[overlay])
     assert settings.read() == {"port": 2}
-    client.kv.delete(f"{overlay.name}/port")
+    client.kv.delete(client.key("config", "app", "port"))
     until(lambda: settings.read(timeout=1) == {"port": 1}, "the default applies")
 
 

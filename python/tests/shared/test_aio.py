@@ -212,7 +212,7 @@ def test_a_blocking_call_in_a_running_loop_is_refused_with_the_alternatives(run_
             client.run_as_leader("k", "me")(lambda _: None),
             lambda: next(watch),
             lambda: watch.next(timeout=0),
-            gocore_etcd.config.Manager("app", {}).read,
+            gocore_etcd.config.Manager("app", {}, source=client.config_source("app")).read,
             client.close,
         ):
             with pytest.raises(WrongContextError, match=advice):
