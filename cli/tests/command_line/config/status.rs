@@ -86,6 +86,7 @@ async fn until_problem(shell: &Shell, has_problem: bool) {
 async fn a_file_that_cannot_be_read_fails_the_status_but_no_good_change() {
     let (shell, directory) = (Shell::open().await, tempfile::tempdir().unwrap());
     let file = directory.path().join("local.yaml");
+    fs::write(&file, "{}").unwrap();
     shell.config(&["set", "app", "limit", "5"], 0).await;
     let manager = unstarted_instance(&shell.client, &["app"], 10);
     let manager = manager.overlay(FileSource::new(directory.path(), "local").unwrap());
