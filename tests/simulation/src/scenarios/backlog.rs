@@ -29,6 +29,7 @@ pub(super) async fn run(world: World) {
     let is_full = random::happens(0.5);
     trace!("the balancer takes no new connection; it is full: {is_full}");
     world.balancers.set_listener("lb", if is_full { Listener::Full } else { Listener::Closed });
+    let connected_since = client.status().since;
     let lease = client.lease(ttl).await.expect("a connection is open");
     // Once renewals have failed, the first watch tries to get a connection of its own.
     sleep(random::millis(1..15_000)).await;
@@ -48,6 +49,9 @@ pub(super) async fn run(world: World) {
     sleep(MAX_WATCH_DELAY).await;
     if view.instances().len() != 1 || !view.age().is_zero() {
         report_violation("a view is behind, although the connection for requests works".to_owned());
+    }
+    if !is_full && client.status().since != connected_since {
+        report_violation("the client counted as disconnected, although the connection for requests works".to_owned());
     }
     let held = [
         ("lock", earlier.as_ref().is_none_or(|lock| lock.is_held())),
