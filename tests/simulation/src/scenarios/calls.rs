@@ -80,7 +80,7 @@ pub(super) async fn prepare_and_call(client: &Client, call: &str, key: &str, sta
     let (kv, leases, descriptor) = (client.kv(), client.leases(), Descriptor::new("api", key, "10.0.0.5:80"));
     match call {
         "get" => at(start, kv.get(key)).await,
-        "discover" => at(start, client.discover("api")).await,
+        "discover" => at(start, Box::pin(client.discover("api"))).await,
         "leader" => at(start, client.leader(key)).await,
         "view" => at(start, async { kv.view(Range::key(key))?.wait_synced(0).await }).await,
         "jobs" => at(start, client.jobs()).await,
