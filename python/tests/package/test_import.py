@@ -26,7 +26,9 @@ def test_the_public_names_load_neither_asyncio_nor_the_manager_of_settings():
 
 
 def test_a_client_needs_no_slow_module():
-    program = "import sys; known = set(sys.modules); from gocore_etcd import {}; print(*set(sys.modules) - known)"
+    # In Python 3.14, logging imports some of them.
+    before = "import logging, sys; known = set(sys.modules)"
+    program = before + "; from gocore_etcd import {}; print(*set(sys.modules) - known)"
     assert {"dataclasses", "decimal", "inspect", "pathlib", "random"}.isdisjoint(run_python(program.format("*")))
     assert "asyncio" not in run_python(program.format("etcd3"))
 
@@ -55,7 +57,8 @@ with Client(ENDPOINT, prefix=PREFIX):
 
 def test_an_async_handler_is_recognized_without_inspect():
     run_python("""
-import functools, sys
+import functools, logging, sys
+sys.modules.pop("inspect", None)
 from gocore_etcd._internal.handlers.handlers import is_async
 class Handler:
     async def __call__(self): ...
