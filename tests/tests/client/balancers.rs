@@ -6,7 +6,7 @@ use std::time::Duration;
 use gocore_etcd_core::{Client, ClientConfig, Descriptor, ErrorKind, KvWatch, Lock, Registration, WatchUpdate};
 use gocore_etcd_tests::balancer::{Balancer, Setup, round_robin};
 use gocore_etcd_tests::{Cluster, Proxy, Server, ServerOptions, eventually, skip_or_fail_in_ci};
-use tokio::time::{sleep, timeout};
+use tokio::time::{Instant, sleep, timeout};
 
 use crate::fixtures::{WAIT_TIMEOUT, client, connect_with};
 
@@ -21,6 +21,8 @@ pub(crate) struct Holder {
     instance: Registration,
     lease: i64,
     watch: KvWatch,
+    /// For how long after a fault its watch may be behind, and its reads may fail.
+    patience: Duration,
 }
 
 impl Holder {
@@ -32,7 +34,7 @@ impl Holder {
         let connecting = async { while watch.next().await.expect("an update") != WatchUpdate::Connected(true) {} };
         timeout(2 * WAIT_TIMEOUT, connecting).await.expect("the watch is connected");
         let lease = instance.lease_id();
-        Holder { name, client, lock, instance, lease, watch }
+        Holder { name, client, lock, instance, lease, watch, patience: Duration::ZERO }
     }
 
     /// Lists what went wrong for this client. Its watch must have reported the change of `/news` at `revision` by now.
@@ -43,11 +45,17 @@ impl Holder {
                 WatchUpdate::Changes { revision: at, .. } | WatchUpdate::Snapshot { revision: at, .. } if at >= revision
             ) {}
         };
+        let is_reported = timeout(Duration::from_secs(2) + self.patience, reported).await.is_ok();
+        let end_of_patience = Instant::now() + self.patience;
+        let mut read = self.client.kv().get("/news").await;
+        while read.is_err() && Instant::now() < end_of_patience {
+            read = self.client.kv().get("/news").await;
+        }
         let checks = [
-            (timeout(Duration::from_secs(2), reported).await.is_ok(), "a change is withheld"),
+            (is_reported, "a change is withheld"),
             (self.lock.is_held(), "the lock is lost"),
             (self.instance.lease_id() == self.lease, "the instance has left the list"),
-            (self.client.kv().get("/news").await.is_ok(), "a read fails"),
+            (read.is_ok(), "a read fails"),
         ];
         checks.iter().filter(|(holds, _)| !holds).map(|(_, problem)| format!("{}: {problem}", self.name)).collect()
     }
@@ -127,6 +135,10 @@ async fn behind_nginx_and_haproxy_locks_and_instances_survive_one_failed_member(
         for number in 0..6 {
             holders.push(Holder::start(format!("{name}-{number}"), ClientConfig::new([&endpoints])).await);
         }
+    }
+    // Without health checks, each request and each new stream reaches the failed member with a chance of one third.
+    for holder in holders.iter_mut().filter(|holder| holder.name.starts_with("NginxGrpc")) {
+        holder.patience = Duration::from_secs(300);
     }
     holders[6].client.kv().put("/large", vec![0; 1_200_000]).await.expect("nginx takes what etcd takes");
 
