@@ -40,9 +40,28 @@ static void test_stopped_work(const etcd::Client &client)
     started.wait_until(1);
 }
 
+/// A relaxed flag orders nothing. It only keeps the handler from ending before the call returns, which would.
+static void race_with_a_handler(const etcd::Client &client)
+{
+    int total = 0;
+    std::atomic<bool> has_written{false};
+    Counter handled;
+    client.kv().put_async("/races", "", {}, [&](int64_t, const etcd::Error &) {
+        while (!has_written.load(std::memory_order_relaxed))
+            std::this_thread::sleep_for(1ms);
+        ++total;
+        handled.add();
+    });
+    ++total;
+    has_written.store(true, std::memory_order_relaxed);
+    handled.wait_until(1);
+}
+
 int main(int argc, char **argv)
 {
     auto client = etcd::Client::connect(config_of(argv));
+    if (argc > 2)
+        race_with_a_handler(client);
 
     // Only the lock keeps the threads apart.
     int acquisitions = 0;
@@ -71,9 +90,6 @@ int main(int argc, char **argv)
             seen.add();
         });
         client.kv().put("/races", "");
-        if (argc > 2)
-            while (calls == 0)
-                std::this_thread::sleep_for(1ms);
         for (int round = 0; round < 50 && seen.count() < 2; ++round)
             std::this_thread::sleep_for(10ms);
     }
