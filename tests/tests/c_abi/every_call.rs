@@ -221,7 +221,9 @@ async fn every_call_names_the_cause_while_etcd_is_stopped() {
         let mut calls = Calls::prepare(group, &[server.endpoint()], None, SHORT_TIMEOUT, REFUSED).await;
         server.kill();
         calls.start().await;
-        calls.deviations(|it| it.is_outage() && it.message.contains(REFUSED)).await
+        // The cause is that of the last probe, which times out if the program does not run for a second.
+        let names_cause = |it: &Outcome| [REFUSED, "no answer within"].iter().any(|cause| it.message.contains(cause));
+        calls.deviations(|it| it.is_outage() && names_cause(it)).await
     })
     .await;
 }
