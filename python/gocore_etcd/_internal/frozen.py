@@ -77,10 +77,11 @@ def _define(declared: type, *, kw_only: bool) -> type:
         "__init__": _Lazy(partial(_constructor, kw_only=kw_only)),
         "__dataclass_fields__": _Lazy(lambda cls: standard(cls).__dataclass_fields__),
         "__dataclass_params__": _Lazy(lambda cls: standard(cls).__dataclass_params__),
-        "__replace__": replace,
         "__getstate__": _get_state,
         "__setstate__": _set_state,
     }
+    if sys.version_info >= (3, 13):
+        added["__replace__"] = replace
     cls = type(declared.__name__, (), added | _methods(fields) | body)
     _FIELDS[cls] = fields
     return cls
