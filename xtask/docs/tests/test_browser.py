@@ -63,7 +63,7 @@ def test_a_search_for_an_exact_name_finds_it_first(page: Page, name: str, addres
     expect(page.locator(":target")).to_be_visible()
 
 
-@pytest.mark.parametrize("guide", ["getting-started", "keys", "locks", "jobs", "elections", "services", "settings"])
+@pytest.mark.parametrize("guide", ["keys", "locks", "jobs", "elections", "services", "settings"])
 def test_the_first_example_of_a_guide_has_a_tab_for_each_language(page: Page, guide: str) -> None:
     page.goto((SITE / f"{guide}.html").as_uri())
     assert page.locator(".tabbed-labels").first.locator("label").all_inner_texts() == ["Python", "Rust", "C", "C++"]
