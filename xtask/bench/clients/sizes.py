@@ -132,7 +132,7 @@ class Operations:
         """Read settings that all come from environment variables."""
         os.environ.update({f"VARIABLES_VALUE_{number}": "1" for number in range(self._size)})
         defaults = {f"value_{number}": 0 for number in range(self._size)}
-        return config.Manager("variables", defaults, path=self._folder, environment=True).read
+        return config.Manager("variables", defaults, environment=True).read
 
     def list_view(self) -> Call:
         """List the keys of a view."""

@@ -233,7 +233,7 @@ pub(crate) async fn measure(
     library: Option<&Path>,
     time: Duration,
 ) -> Result<Vec<SizeCost>> {
-    let folder = build::directory().join("settings");
+    let folder = build::directory().join("files");
     fs::create_dir_all(&folder)?;
     for size in SIZES {
         fs::write(folder.join(format!("size-{size}.yaml")), settings(size)?)?;
