@@ -63,10 +63,14 @@ async fn each_call_is_one_request_and_only_what_writes_is_a_proposal() {
     costs(&server, "txn that writes", "Txn", 1, txn(Txn::new().when(exists()).then(Op::put("/k", "v")))).await;
     let refused = Txn::new().when(Compare::absent("/k")).then(Op::put("/k", "v")).otherwise(read());
     costs(&server, "refused txn with a put", "Txn", 1, txn(refused)).await;
-    costs(&server, "nested txn that writes", "Txn", 1, txn(Txn::new().then(nested_txn(Op::put("/k", "v"))))).await;
     let lock = client.lock("guard", Duration::from_secs(60)).await.expect("lock");
-    let guarded = Txn::new().guarded_by(&lock).when(Compare::absent("/k")).otherwise(Op::put("/k", "v"));
-    costs(&server, "txn whose guard protects both branches", "Txn", 1, txn(guarded)).await;
+    // An older etcd can need a request that checks the permissions first.
+    let version = server.etcd.etcd().version;
+    if (version.major, version.minor) >= (3, 7) {
+        costs(&server, "nested txn that writes", "Txn", 1, txn(Txn::new().then(nested_txn(Op::put("/k", "v"))))).await;
+        let guarded = Txn::new().guarded_by(&lock).when(Compare::absent("/k")).otherwise(Op::put("/k", "v"));
+        costs(&server, "txn whose guard protects both branches", "Txn", 1, txn(guarded)).await;
+    }
     let guarded = Txn::new().guarded_by(&lock).when(Compare::absent("/k")).otherwise(read());
     costs(&server, "guarded txn that reads", "Txn", 0, txn(guarded.clone())).await;
     costs(&server, "guarded compare-and-swap", "Txn", 1, txn(guarded.then(Op::put("/k", "v")))).await;
