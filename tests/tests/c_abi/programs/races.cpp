@@ -40,7 +40,8 @@ static void test_stopped_work(const etcd::Client &client)
     started.wait_until(1);
 }
 
-/// A relaxed flag orders nothing. It only keeps the handler from ending before the call returns, which would.
+/// A handler that ended before the call returned would be ordered by that call. The relaxed flag keeps it from ending
+/// that early, and orders nothing itself.
 static void race_with_a_handler(const etcd::Client &client)
 {
     int total = 0;
