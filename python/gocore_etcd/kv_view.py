@@ -21,6 +21,11 @@ class KvView(KvViewBase):
     ``len(view)`` and ``key in view`` work. While etcd is unavailable, it keeps its last content. It has the
     guarantee of :meth:`Kv.watch`, with its exception for a restore.
 
+    The methods that return its content wait for the first read: until etcd has answered or all endpoints have failed,
+    and at most until one request timeout after the view's creation. On the thread of an event loop they never wait.
+    Until that read has succeeded, they raise etcd's denial of access, ClosedError, or else UnavailableError. The view
+    of a lazy client is empty instead.
+
     As a context manager it is closed at the end. It also ends when it is no longer referenced.
     """
 

@@ -52,7 +52,7 @@ async fn instances_follow_their_settings_and_hand_over_the_work_at_sigterm() {
             .unwrap()
     };
     let listed = async |count| {
-        let instances = async || Some(view.instances()).filter(|instances| instances.len() == count);
+        let instances = async || view.instances().ok().filter(|instances| instances.len() == count);
         eventually(WAIT_TIMEOUT, &format!("{count} instances"), instances).await
     };
     let start = || {

@@ -19,7 +19,8 @@ if TYPE_CHECKING:
 class KvView(KvViewBase):
     """A local copy of a range of keys, as :class:`gocore_etcd.KvView`, used with ``async with``.
 
-    It is not bound to an event loop. The methods that read it are plain functions and never wait.
+    It is not bound to an event loop. The methods that read it are plain functions, and never wait in a loop. So await
+    :meth:`wait_synced` first: before the first read they raise UnavailableError, unless the client is lazy.
     """
 
     async def wait_synced(self, min_keys: int = 0, *, timeout: Timeout = DEFAULT) -> None:

@@ -2,12 +2,13 @@
 
 use std::sync::{Arc, Mutex};
 
-use gocore_etcd_core::bridge::shared_keys;
+use gocore_etcd_core::bridge::{SharedKeys, shared_keys};
 use gocore_etcd_core::{KeyValue as CoreKeyValue, KvView};
 use pyo3::prelude::*;
 use pyo3::types::PyList;
 
 use crate::kv::values::KeyValue;
+use crate::shared::call::catch_errors;
 
 /// What the view has listed last.
 ///
@@ -26,10 +27,16 @@ struct Listed {
 
 impl ListCache {
     /// A new list of the view's keys, and their revision.
-    pub(super) fn list<'py>(&self, py: Python<'py>, view: &KvView) -> PyResult<(Bound<'py, PyList>, i64)> {
+    pub(super) fn list<'py>(
+        &self,
+        py: Python<'py>,
+        op: &'static str,
+        view: &KvView,
+    ) -> PyResult<(Bound<'py, PyList>, i64)> {
         let (mut cached, mut uncached) = (self.0.try_lock().ok(), None);
         let last = cached.as_deref_mut().unwrap_or(&mut uncached);
-        let (revision, version, keys) = shared_keys(view, last.as_ref().map(|last| last.version));
+        let known = last.as_ref().map(|last| last.version);
+        let SharedKeys { revision, version, keys } = catch_errors(py, op, || shared_keys(view, known))?;
         if let Some(keys) = keys {
             *last = Some(Listed { version, converted: convert(py, &keys, last.as_ref())?, keys });
         }

@@ -65,6 +65,20 @@ async fn cplusplus_programs_publish_view_create_and_await_keys() {
 }
 
 #[tokio::test]
+async fn the_getters_of_a_view_that_cannot_load_fail_and_do_not_block_a_client_that_dispatches() {
+    const TIMEOUT: Duration = Duration::from_secs(120);
+    needs!(Cplusplus);
+    let server = Server::plain().await;
+    let mut program = Agent::spawn(compile("new_view.cpp"), [server.endpoint()]);
+    program.expect("connected", TIMEOUT).await;
+    server.freeze();
+    program.send(&json!({})).expect("it runs");
+    program.expect("failed", TIMEOUT).await;
+    server.thaw();
+    assert!(program.wait(TIMEOUT).await.success(), "{}", program.last_lines());
+}
+
+#[tokio::test]
 async fn c_programs_register_and_find_services() {
     run_programs(&["registry.c", "discovery.c"]).await;
 }

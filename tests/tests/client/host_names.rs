@@ -160,7 +160,7 @@ async fn a_client_and_its_views_return_from_a_stranger_with_the_same_cluster_id(
     let view = client.kv().view(Range::prefix("/w/")).expect("view");
     eventually(WAIT_TIMEOUT, "it watches", async || (stranger.metrics().await.watchers() == 1).then_some(())).await;
     resolve_to(&[12]);
-    eventually(6 * WAIT_TIMEOUT, "the view shows our etcd", async || view.get("/w/ours")).await;
+    eventually(6 * WAIT_TIMEOUT, "the view shows our etcd", async || view.get("/w/ours").ok().flatten()).await;
     until_states(&client, &[("127.0.0.12", "healthy")]).await;
 }
 

@@ -67,7 +67,7 @@ async fn a_program_that_restarts_while_etcd_is_frozen_serves_with_yesterdays_con
     let started = async { tokio::join!(manager.start_watch(), view.wait_synced(1)) };
     let (watched, synced) = tokio::time::timeout(SHORT_TIMEOUT, started).await.expect("at once");
     watched.and(synced).expect("they begin");
-    assert_eq!((manager.get().as_ref(), view.instances()), (&settings("b", 81), vec![billing]));
+    assert_eq!((manager.get().as_ref(), view.instances().expect("loaded")), (&settings("b", 81), vec![billing]));
     assert_eq!(reported.next().await, "80 -> 81");
     // `age()` is how long the data may have been out of date.
     assert!(manager.age() >= Some(DAY) && view.age() >= DAY, "{:?} {:?}", manager.age(), view.age());
@@ -87,13 +87,16 @@ async fn a_program_that_restarts_while_etcd_is_frozen_serves_with_yesterdays_con
     direct.kv().put(format!("{PREFIX}server.port"), "82").await.expect("put");
     assert_eq!(reported.next().await, "81 -> 82");
     registration.deregister().await.expect("deregister");
-    eventually(WAIT_TIMEOUT, "the instance is gone", async || view.instances().is_empty().then_some(())).await;
+    eventually(WAIT_TIMEOUT, "the instance is gone", async || {
+        view.instances().expect("loaded").is_empty().then_some(())
+    })
+    .await;
     client.close().await.expect("close");
 
     server.freeze();
     let view = lazy_client(&server.endpoint(), cache.path()).await.service_view("billing").expect("a view");
     tokio::time::timeout(SHORT_TIMEOUT, view.wait_synced(0)).await.expect("at once").expect("the last list");
-    assert_eq!(view.instances(), []);
+    assert_eq!(view.instances().expect("loaded"), []);
 }
 
 #[tokio::test]

@@ -60,5 +60,5 @@ async fn a_published_key_costs_what_a_registration_costs_and_creating_a_key_one_
     assert_eq!(cost.await, (4, 4), "grant, put, put, revoke");
     assert_eq!(cost_of(&server, async || _ = kv.put_if_absent("/b", "", 0).await.expect("put")).await, (1, 1));
     assert_eq!(cost_of(&server, async || drop(kv.wait_for("/b", TTL).await.expect("it exists"))).await, (1, 0));
-    assert_eq!(cost_of(&server, async || assert!(view.get("/other").is_some())).await, (0, 0));
+    assert_eq!(cost_of(&server, async || assert!(view.get("/other").expect("loaded").is_some())).await, (0, 0));
 }

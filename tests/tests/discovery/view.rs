@@ -27,12 +27,12 @@ async fn a_view_waits_for_its_instances_and_follows_them() {
     let client = client_of(&server).await;
     put(&client, &instance("a/b", "0", "h")).await;
     let view = view_of(&client, 0).await;
-    assert_eq!((view.instances(), view.pick()), (vec![], None));
+    assert_eq!((view.instances().expect("loaded"), view.pick()), (vec![], None));
     let revision = view.revision();
 
     let two = tokio::spawn({
         let view = view.clone();
-        async move { view.wait_synced(2).await.map(|()| view.instances()) }
+        async move { view.wait_synced(2).await.map(|()| view.instances().expect("loaded")) }
     });
     let mut changes = view.changes();
     let mut next = async || timeout(WAIT_TIMEOUT, changes.next()).await.expect("a change").expect("open");
@@ -66,11 +66,11 @@ async fn while_etcd_is_unavailable_the_last_instances_stay_and_age() {
     put(&other, &two).await;
     let aged = async || (view.age() > Duration::from_millis(200)).then_some(());
     eventually(WAIT_TIMEOUT, "its age increases", aged).await;
-    assert_eq!((view.instances(), view.pick()), (vec![one.clone()], Some(one.clone())));
+    assert_eq!((view.instances().expect("loaded"), view.pick()), (vec![one.clone()], Some(one.clone())));
     assert!(timeout(WAIT_TIMEOUT, view.wait_synced(1)).await.expect("at once").is_ok(), "it has what it needs");
     proxy.end_fault();
     timeout(WAIT_TIMEOUT, view.wait_synced(2)).await.expect("back").expect("open");
-    assert_eq!(view.instances(), [one, two]);
+    assert_eq!(view.instances().expect("loaded"), [one, two]);
     until_current(&view).await;
 }
 
@@ -123,7 +123,7 @@ async fn a_view_keeps_its_client_alive_and_closing_wakes_its_waiters() {
         assert_eq!((error.kind(), error.op()), (ErrorKind::Closed, "discovery.view"));
     }
     assert_eq!(client.service_view("a").expect_err("closed").kind(), ErrorKind::Closed);
-    assert_eq!(view.instances(), [one], "what was known last");
+    assert_eq!(view.instances().expect("loaded"), [one], "what was known last");
     eventually(WAIT_TIMEOUT, "its age increases", async || (!view.age().is_zero()).then_some(())).await;
 }
 
@@ -144,7 +144,7 @@ async fn when_all_instances_lose_etcd_a_view_keeps_them_for_the_configured_time(
         delete(&client, &format!("a/{}", one.id)).await;
     }
     eventually(WAIT_TIMEOUT, "all have gone", async || view.keeps_last().then_some(())).await;
-    assert_eq!(view.instances(), all);
+    assert_eq!(view.instances().expect("loaded"), all);
     while !timeout(WAIT_TIMEOUT, changes.next()).await.expect("the end of it").expect("open").is_empty() {}
     assert!(!view.keeps_last() && view.pick().is_none());
 }
@@ -172,11 +172,12 @@ async fn an_instance_reported_as_failed_is_picked_again_after_a_success_or_at_an
     assert_eq!(picked(), "h:1 h:1 h:1 h:2 h:2 h:2");
     view.report_failure(&one);
     put(&client, &moved).await;
-    eventually(WAIT_TIMEOUT, "it has moved", async || view.instances().contains(&moved).then_some(())).await;
+    eventually(WAIT_TIMEOUT, "it has moved", async || view.instances().expect("loaded").contains(&moved).then_some(()))
+        .await;
     view.report_failure(&one);
     assert_eq!(picked(), "h:2 h:2 h:2 h:3 h:3 h:3", "a late report of the old address");
     // The filter may use the view.
-    let filter = |instance: &Descriptor| view.instances().contains(instance) && view.pick().is_some();
+    let filter = |instance: &Descriptor| view.instances().expect("loaded").contains(instance) && view.pick().is_some();
     assert!(view.pick_with(&PickOptions::new().filter(&filter)).is_some());
 }
 

@@ -51,7 +51,7 @@ async fn a_watch_and_a_view_stay_correct_amid_500_changes_a_second_over_lost_con
     for fault in ["lost connections", "restart", "compaction"] {
         for _ in 0..50 {
             known.apply(next(&mut watch).await);
-            let instances = view.instances();
+            let instances = view.instances().expect("loaded");
             assert!(instances.contains(&stays) && instances.is_sorted_by(|a, b| a.id < b.id));
         }
         match fault {
@@ -74,7 +74,10 @@ async fn a_watch_and_a_view_stay_correct_amid_500_changes_a_second_over_lost_con
     known.apply_until_churn_ends(&mut watch, &other).await;
     let stored = other.discover("a").await.expect("discover").instances;
     assert_eq!(known.instances.into_values().collect::<Vec<_>>(), stored);
-    eventually(WAIT_TIMEOUT, "the view is up to date", async || (view.instances() == stored).then_some(())).await;
+    eventually(WAIT_TIMEOUT, "the view is up to date", async || {
+        (view.instances().expect("loaded") == stored).then_some(())
+    })
+    .await;
 }
 
 #[tokio::test]
@@ -104,7 +107,7 @@ async fn a_watch_without_permission_reports_that_once_and_starts_when_it_is_gran
     assert_eq!(next(&mut watch).await.info, one);
     let synced = async || view.wait_synced(1).await.ok();
     eventually(WAIT_TIMEOUT, "the view may read too", synced).await;
-    assert_eq!(view.instances(), [one]);
+    assert_eq!(view.instances().expect("loaded"), [one]);
 }
 
 #[tokio::test]

@@ -13,7 +13,8 @@ use crate::fixtures::{WAIT_TIMEOUT, client_of, expect_error, key_names, put_keys
 const LONG_TTL: Duration = Duration::from_secs(60);
 
 async fn wait_for_view_keys(view: &KvView, wanted: &[&str]) {
-    eventually(WAIT_TIMEOUT, "the keys of the view", async || (key_names(&view.list()) == wanted).then_some(())).await;
+    let has_them = async || view.list().ok().filter(|listing| key_names(listing) == wanted);
+    eventually(WAIT_TIMEOUT, "the keys of the view", has_them).await;
 }
 
 #[tokio::test]
@@ -91,7 +92,8 @@ async fn a_view_keeps_its_keys_during_an_outage_and_catches_up_after_a_compactio
     assert_eq!(changes.next().await.expect("the first read"), view.revision());
     let revision = other.kv().put("/w/1", "new").await.expect("put");
     assert_eq!(changes.next().await.expect("a change"), revision);
-    assert_eq!((view.get("/w/1").expect("shown").value, view.get("/x"), view.len()), (b"new".to_vec(), None, 2));
+    assert_eq!(view.get("/w/1").expect("loaded").expect("shown").value, b"new");
+    assert_eq!((view.get("/x").expect("loaded"), view.len().expect("loaded")), (None, 2));
 
     proxy.reset_and_refuse_connections();
     // The age is how long changes may have been missing from the view.
@@ -99,14 +101,14 @@ async fn a_view_keeps_its_keys_during_an_outage_and_catches_up_after_a_compactio
     other.kv().delete("/w/1").await.expect("delete");
     let last = put_keys(&other, &["/w/3", "/x"]).await[1];
     server.client().await.kv_client().compact(last, None).await.expect("compact");
-    assert_eq!(key_names(&view.list()), ["/w/1", "/w/2"]);
+    assert_eq!(key_names(&view.list().expect("loaded")), ["/w/1", "/w/2"]);
     proxy.end_fault();
     wait_for_view_keys(&view, &["/w/2", "/w/3"]).await;
     eventually(WAIT_TIMEOUT, "it is current", async || view.age().is_zero().then_some(())).await;
     expect_error(ErrorKind::InvalidArgument, ours.kv().view(Range::prefix("/w/").limit(1)));
     ours.close().await.expect("close");
     expect_error(ErrorKind::Closed, view.wait_synced(5).await);
-    assert_eq!(view.len(), 2);
+    assert_eq!(view.len().expect("loaded"), 2);
 }
 
 #[tokio::test]
@@ -138,4 +140,24 @@ async fn waiting_for_keys_without_permission_fails() {
     expect_error(ErrorKind::PermissionDenied, kv.wait_for("/foreign", WAIT_TIMEOUT).await);
     expect_error(ErrorKind::PermissionDenied, kv.view("/foreign").expect("view").wait_synced(0).await);
     assert_eq!(kv.publish("/foreign", "", LONG_TTL).await.expect_err("denied").kind(), ErrorKind::PermissionDenied);
+}
+
+#[tokio::test]
+async fn a_view_answers_only_after_its_first_read_unless_its_client_is_lazy() {
+    let server = Server::plain().await;
+    let client = client_of(&server).await;
+    put_keys(&client, &["/w/1"]).await;
+    // This runtime has one thread, so the views' tasks cannot run before the next await.
+    let (keys, service) = (client.kv().view("/w/1").expect("view"), client.service_view("api").expect("view"));
+    let errors = [keys.get("/w/1").err(), keys.list().err(), keys.len().err(), keys.is_empty().err()];
+    for error in errors.into_iter().chain([service.instances().err()]) {
+        let error = error.expect("it has not loaded");
+        assert!(error.kind() == ErrorKind::Unavailable && error.to_string().contains("wait_synced"), "{error}");
+    }
+    keys.wait_synced(0).await.expect("synced");
+    assert_eq!(keys.len().expect("loaded"), 1);
+
+    let config = gocore_etcd_core::ClientConfig::new([server.endpoint()]).lazy(true);
+    let lazy = gocore_etcd_core::Client::connect(config).await.expect("lazy");
+    assert!(lazy.kv().view("/w/1").expect("view").is_empty().expect("a lazy client starts without etcd"));
 }

@@ -122,7 +122,7 @@ async fn every_kind_of_watch_has_every_change_after_an_outage_a_pause_and_in_a_r
     let stored = writing.kv().list(range(ranges[0])).await.expect("list").kvs;
     let have_caught_up = async || {
         let has_instance = instances.pick().is_some_and(|instance| instance.address == format!("h:{REVISIONS}"));
-        (has_instance && view.list().kvs == stored).then_some(())
+        (has_instance && view.list().is_ok_and(|listing| listing.kvs == stored)).then_some(())
     };
     eventually(WAIT_TIMEOUT, "the views equal etcd", have_caught_up).await;
 

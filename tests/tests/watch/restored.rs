@@ -114,7 +114,7 @@ async fn all_watches_of_a_client_notice_a_restore_that_has_undone_the_put_in_a_s
     while put(&writing, "/noise").await < undone + 5 {}
     server.restart().await;
     proxy.end_fault();
-    let are_right = async || (views.each_ref().map(|view| view.len()) == [0, 1]).then_some(());
+    let are_right = async || (views.each_ref().map(|view| view.len().ok()) == [Some(0), Some(1)]).then_some(());
     eventually(WAIT_TIMEOUT, "the views show the backup", are_right).await;
     let ended = loop {
         if let Err(error) = timeout(WAIT_TIMEOUT, lossless.next()).await.expect("in time") {
@@ -144,7 +144,7 @@ async fn a_view_notices_a_restore_that_has_undone_the_put_in_a_change_of_another
     view.wait_synced(1).await.expect("synced");
     let (_watch, _, undone) = watch_after_five_changes(&watching, &writing).await;
     writing.kv().delete("/deleted/k").await.expect("delete");
-    eventually(WAIT_TIMEOUT, "the view shows the deletion", async || view.is_empty().then_some(())).await;
+    eventually(WAIT_TIMEOUT, "the view shows the deletion", async || view.is_empty().ok()?.then_some(())).await;
 
     proxy.reset_and_refuse_connections();
     server.restore(backup);
@@ -152,7 +152,7 @@ async fn a_view_notices_a_restore_that_has_undone_the_put_in_a_change_of_another
     while put(&writing, "/noise").await < undone + 5 {}
     server.restart().await;
     proxy.end_fault();
-    eventually(WAIT_TIMEOUT, "the view shows the backup", async || (view.len() == 1).then_some(())).await;
+    eventually(WAIT_TIMEOUT, "the view shows the backup", async || (view.len().ok()? == 1).then_some(())).await;
 }
 
 #[tokio::test]

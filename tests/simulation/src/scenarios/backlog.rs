@@ -47,7 +47,7 @@ pub(super) async fn run(world: World) {
         }
     }
     sleep(MAX_WATCH_DELAY).await;
-    if view.instances().len() != 1 || !view.age().is_zero() {
+    if !view.instances().is_ok_and(|instances| instances.len() == 1) || !view.age().is_zero() {
         report_violation("a view is behind, although the connection for requests works".to_owned());
     }
     if !is_full && client.status().since != connected_since {

@@ -145,7 +145,8 @@ async fn follow(world: World, name: String, history: History, end: Instant) -> [
         }
         let revision = view.revision();
         if std::mem::replace(&mut checked_revision, revision) != revision {
-            let (shown, stored) = (addresses(view.instances()), stored_at(&history, revision));
+            let shown = addresses(view.instances().expect("a view with a revision has loaded"));
+            let stored = stored_at(&history, revision);
             if shown != stored {
                 report_violation(format!(
                     "the view of {name} shows {shown:?} at revision {revision}, but etcd had {stored:?}"
@@ -153,7 +154,7 @@ async fn follow(world: World, name: String, history: History, end: Instant) -> [
             }
         }
     }
-    let lists = [addresses(view.instances()), watched];
+    let lists = [addresses(view.instances().unwrap_or_default()), watched];
     client.close().await.ok();
     lists
 }

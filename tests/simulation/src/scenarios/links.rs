@@ -57,7 +57,7 @@ async fn long_round_trips(world: &World, client: &Client) {
     for number in 1..=4 {
         let written = client.kv().put(format!("flags/{number}"), "").await;
         sleep(Duration::from_secs(5)).await;
-        if written.is_err() || view.list().kvs.len() != number || !view.age().is_zero() {
+        if written.is_err() || view.len().ok() != Some(number) || !view.age().is_zero() {
             report_violation(format!("with round trips of {round_trip:.1?}: {written:?}, {:?}", client.status()));
         }
     }

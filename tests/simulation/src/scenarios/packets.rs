@@ -44,7 +44,7 @@ pub(super) async fn run(world: World) {
             sleep(TRANSIT_TIME).await;
         }
         sleep(MAX_RECOVERY_TIME).await;
-        if views.iter().any(|view| view.list().kvs.len() < keys || !view.age().is_zero()) {
+        if views.iter().any(|view| view.len().unwrap_or(0) < keys || !view.age().is_zero()) {
             report_violation(format!("large packets pass again, but the status is {:?}", client.status()));
         }
     }
@@ -54,7 +54,7 @@ pub(super) async fn run(world: World) {
 /// etcd has had `keys` keys for the view since `written_at`.
 fn check_age(view: &KvView, keys: usize, written_at: Instant) {
     let (age, missed) = (view.age(), written_at.elapsed());
-    if view.list().kvs.len() < keys && age + TRANSIT_TIME < missed {
+    if view.len().unwrap_or(0) < keys && age + TRANSIT_TIME < missed {
         report_violation(format!("a view has an age of {age:.1?}, but lacks a change that is {missed:.1?} old"));
     }
 }

@@ -135,9 +135,10 @@ impl Program {
     async fn state(&self) -> State {
         let Self { client, keys, service, manager, .. } = self;
         let metrics = client.metrics();
+        let listed = keys.list().map(|listing| listing.kvs).unwrap_or_default();
         State {
-            keys: keys.list().kvs.iter().map(|kv| (kv.key.escape_ascii().to_string(), kv.mod_revision)).collect(),
-            instances: service.instances(),
+            keys: listed.iter().map(|kv| (kv.key.escape_ascii().to_string(), kv.mod_revision)).collect(),
+            instances: service.instances().unwrap_or_default(),
             views: [
                 (keys.age().is_zero(), immediate_error(keys.wait_synced(usize::MAX)).await),
                 (service.age().is_zero(), immediate_error(service.wait_synced(usize::MAX)).await),

@@ -59,8 +59,9 @@ pub(super) async fn run(world: World) {
     let before = before.max(at_start + FIRST_REQUESTS * instances as u64);
     // This allows for the election of a new leader, the client's longest backoff, and the writes themselves.
     let max_delay = Duration::from_secs(20) + Duration::from_millis(20) * 4 * instances as u32;
+    let listed = || view.instances().map_or(0, |instances| instances.len());
     let all_back = async {
-        while world.cluster.count("/go-core/services/") < instances || view.instances().len() < instances {
+        while world.cluster.count("/go-core/services/") < instances || listed() < instances {
             sleep(Duration::from_millis(50)).await;
         }
     };
@@ -70,7 +71,7 @@ pub(super) async fn run(world: World) {
         let registered = world.cluster.count("/go-core/services/");
         report_violation(format!(
             "{registered} of {instances} instances are back {max_delay:.1?} after an outage, the view has {}",
-            view.instances().len()
+            listed()
         ));
     }
     let requests = log::requests().saturating_sub(before);

@@ -53,6 +53,8 @@ int main(int argc, char **argv)
     gocore_etcd_candidacy *candidacy;
     gocore_etcd_config_source *source;
     gocore_etcd_service_view *view;
+    gocore_etcd_kv_view *keys;
+    gocore_etcd_kv_entry *entry;
     gocore_etcd_client *client;
     int n;
 
@@ -78,7 +80,11 @@ int main(int argc, char **argv)
         wait_for_state(&records[n], GOCORE_ETCD_STATUS_PERMISSION_DENIED);
     EXPECT(PERMISSION_DENIED, gocore_etcd_service_view_wait_synced(view, 0, 20000, NULL, &err));
     CHECK(gocore_etcd_service_view_pick(view) == NULL && gocore_etcd_service_view_revision(view) == 0);
-    CHECK(gocore_etcd_service_view_age(view) > 0);
+    CHECK(gocore_etcd_service_view_age(view) > 0 && gocore_etcd_service_view_instances(view) == NULL);
+    EXPECT(OK, gocore_etcd_kv_view_new(client, "k", 1, NULL, &keys, &err));
+    EXPECT(PERMISSION_DENIED, gocore_etcd_kv_view_get(keys, "k", 1, &entry, &err));
+    CHECK(gocore_etcd_kv_view_list(keys) == NULL && gocore_etcd_kv_view_len(keys) == 0);
+    gocore_etcd_kv_view_free(keys);
     for (n = 0; n < 5; n++)
         end_subscription(subscriptions[n], &records[n]);
     gocore_etcd_candidacy_free(candidacy);

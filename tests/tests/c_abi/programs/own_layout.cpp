@@ -62,6 +62,16 @@ static void test_view(const etcd::Client &client)
     CHECK(!view.wait_synced(3, 10ms, error) && error.status() == GOCORE_ETCD_STATUS_DEADLINE_EXCEEDED);
 }
 
+static void test_the_getters_of_a_new_view_wait(const etcd::Client &client)
+{
+    client.kv().put("/own/new", "a");
+    const auto registration = client.register_service({"new", "one", "new.test:80"});
+    const auto keys = [&] { return client.kv().view(etcd::Range::prefix("/own/new")); };
+    CHECK(keys().get("/own/new") && keys().size() == 1 && keys().list().entries.size() == 1);
+    const auto service = [&] { return client.service_view("new"); };
+    CHECK(service().instances().size() == 1 && service().pick() && service().call());
+}
+
 static void test_put_if_absent_and_wait_for(const etcd::Client &client)
 {
     const auto kv = client.kv();
@@ -84,6 +94,7 @@ int main(int argc, char **argv)
     auto client = etcd::Client::connect(config_of(argv));
     test_publish(client);
     test_view(client);
+    test_the_getters_of_a_new_view_wait(client);
     test_put_if_absent_and_wait_for(client);
     const auto lock = client.lock("own", {60s});
     const auto leadership = client.campaign("own", "me", {60s});
