@@ -186,14 +186,29 @@ def test_a_block_releases_the_lock_that_it_has_acquired_again(old):
     assert not lock.is_acquired()
 
 
-def test_a_block_goes_on_after_an_outage_has_ended_its_lock_and_leaves_the_key_of_the_new_owner(endpoint, old):
+def test_the_end_of_a_block_reports_the_new_owner_after_an_outage_and_leaves_its_key(endpoint, old):
     proxy, new_owner = Proxy(endpoint), old.lock("k", ttl=600)
-    with connect(proxy.endpoint, timeout=60) as cut_off, cut_off.lock("k", ttl=3) as lock:
+    with connect(proxy.endpoint, timeout=60) as cut_off:
+        lock = cut_off.lock("k", ttl=3).__enter__()
         proxy.pause()
         assert new_owner.acquire(60)
         proxy.resume()
         assert not lock.is_acquired()
+        with pytest.raises(exceptions.Etcd3Exception, match="'k' was lost inside its block"):
+            lock.__exit__(None, None, None)
     assert new_owner.is_acquired()
+
+
+@pytest.mark.parametrize("case", ["no other owner", "released before", "the block has raised"])
+def test_the_end_of_a_block_is_quiet_after_a_loss(old, until, case):
+    lock = old.lock("k", ttl=3).__enter__()
+    if case == "released before":
+        assert lock.release()
+    old.revoke_lease(lock.lease.id)
+    until(lock.lease.was_lost)
+    if case != "no other owner":
+        assert old.lock("k").acquire()
+    assert not lock.__exit__(KeyError if case == "the block has raised" else None, None, None)
 
 
 def test_an_uncontended_block_costs_three_writes(endpoint, old):
