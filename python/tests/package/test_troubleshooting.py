@@ -172,7 +172,13 @@ def test_my_lock_is_not_released(client, other_client, expect_quotes):
 
 
 def test_my_lock_ends_too_early(client, expect_quotes):
-    client.try_lock("cleanup")
+    lock = client.try_lock("cleanup")
+    del lock
+    expect_quotes()
+
+
+def test_my_lock_ends_too_late(client, expect_quotes):
+    client.lock("migrate")
     expect_quotes()
 
 
