@@ -8,7 +8,7 @@ use std::time::Duration;
 use etcd_client::{DeleteOptions, Permission};
 use gocore_etcd_core::config::Manager;
 use gocore_etcd_core::{
-    Client, ClientConfig, Descriptor, HealthCheck, RegisterOptions, Registration, RegistrationState,
+    Client, ClientConfig, Descriptor, HealthCheck, JobSchedule, RegisterOptions, Registration, RegistrationState,
 };
 use gocore_etcd_tests::fixtures::{WAIT_TIMEOUT, client_of, client_of_user};
 use gocore_etcd_tests::prometheus::Prometheus;
@@ -174,6 +174,16 @@ async fn each_alert_fires_under_its_fault_and_clears_after_it() {
 
     server.client().await.delete(lock.key(), Some(DeleteOptions::new().with_prefix())).await.expect("delete");
     until_firing("GocoreEtcdOwnershipLost").await;
+    until_clear().await;
+
+    let (host, fails) = (client.clone(), Arc::new(AtomicBool::new(true)));
+    let job_fails = fails.clone();
+    let _job = tokio::spawn(async move {
+        let work = |_| std::future::ready(if job_fails.load(Ordering::Relaxed) { Err("down".into()) } else { Ok(()) });
+        host.run_on_schedule("report", JobSchedule::every(Duration::from_secs(1))?, work).await
+    });
+    until_firing("GocoreEtcdJobOverdue").await;
+    fails.store(false, Ordering::Relaxed);
     until_clear().await;
 
     server.freeze();

@@ -25,6 +25,7 @@ mod restored;
 mod restored_by_etcdutl;
 mod restored_names;
 mod running_work;
+mod schedule;
 mod shared;
 mod unavailable;
 mod unnoticed;
