@@ -225,10 +225,10 @@ fn key_from_parts(
 /// for the resulting callbacks (but not inside a callback, and not for callbacks that the application dispatches).
 /// Idempotent. A program should close its client before it ends.
 ///
-/// Reads, waits and later calls fail with CLOSED at once. The work of gocore_etcd_election_run is asked to stop. Closing
-/// waits up to 2.5 s for the writes that have begun, and for that work, unless it is the caller. If the work still runs
-/// then, its leadership is lost and left to expire. Stop any other work first, or it can overlap with the next owner's:
-/// its callbacks for a loss do not run. See "Closing" in docs/lifecycle.md.
+/// Reads, waits and later calls fail with CLOSED at once. The work of gocore_etcd_election_run and gocore_etcd_job_run
+/// is asked to stop. Closing waits up to 2.5 s for the writes that have begun, and for that work, unless it is the
+/// caller. If the work still runs then, its leadership or lock is lost and left to expire. Stop any other work first,
+/// or it can overlap with the next owner's: its callbacks for a loss do not run. See "Closing" in docs/lifecycle.md.
 ///
 /// `timeout_ms`: 0 is the configuration's `close_timeout_ms`, else 10 s. Releasing takes at most 5 s of it; the rest is
 /// for callbacks that still run.

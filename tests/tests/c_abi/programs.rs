@@ -190,6 +190,7 @@ pub(crate) fn memory_checked_programs() -> Vec<&'static str> {
         programs.extend(["raii.cpp", "lease.cpp", "election.cpp", "kv.cpp", "async.cpp", "memory.cpp", "watch.cpp"]);
         programs.extend([
             "jobs.cpp",
+            "schedule.cpp",
             "registry.cpp",
             "discovery.cpp",
             "config_source.cpp",
@@ -281,6 +282,11 @@ async fn leases_of_cplusplus_are_owned_and_their_keys_go_with_them() {
 #[tokio::test]
 async fn cplusplus_programs_share_locks_and_start_jobs_once() {
     run_cplusplus_program("jobs.cpp").await;
+}
+
+#[tokio::test]
+async fn cplusplus_programs_run_jobs_on_a_schedule() {
+    run_cplusplus_program("schedule.cpp").await;
 }
 
 #[tokio::test]

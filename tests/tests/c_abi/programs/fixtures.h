@@ -87,6 +87,12 @@ static inline void valid_once_options(gocore_etcd_once_options *options, char **
     options->every_ms = 3600000;
 }
 
+static inline void valid_schedule(gocore_etcd_schedule *schedule, char **argv)
+{
+    (void)argv;
+    schedule->every_ms = 3600000;
+}
+
 /* A run of a job that starts once in a period. */
 static inline gocore_etcd_run *a_run(gocore_etcd_client *client)
 {

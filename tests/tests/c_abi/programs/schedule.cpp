@@ -1,0 +1,118 @@
+// Jobs on a schedule. The C++ function calls gocore_etcd_job_run.
+
+#include "check.hpp"
+
+#include <stdexcept>
+#include <thread>
+
+// A period that does not end during the test.
+static const auto LONG = std::chrono::hours(24 * 365);
+
+/// A schedule whose latest due time the job has missed.
+static etcd::JobSchedule missed(const etcd::Client &client, const std::string &name)
+{
+    etcd::OnceOptions long_ago;
+    long_ago.due = etcd::WallTime(LONG);
+    client.once(name, long_ago)->finish();
+    etcd::JobSchedule schedule;
+    schedule.every = LONG;
+    return schedule;
+}
+
+/// Waits until a run of the schedule has this state.
+static etcd::Job until_state(const etcd::Client &client, const std::string &name, etcd::JobState state)
+{
+    for (int round = 0;; round++) {
+        for (const auto &job : client.jobs())
+            if (job.name == name && job.state == state && job.due != etcd::WallTime(LONG))
+                return job;
+        CHECK(round < 6000);
+        std::this_thread::sleep_for(10ms);
+    }
+}
+
+static void never_stops(int64_t) { CHECK(false); }
+
+static void test_a_wrong_schedule_is_refused(const etcd::Client &client)
+{
+    const auto refusal = [&](const etcd::JobSchedule &schedule) {
+        etcd::Error error;
+        const auto none = client.run_on_schedule("wrong", schedule, [](const etcd::JobRun &) {}, never_stops, error);
+        CHECK(error.status() == GOCORE_ETCD_STATUS_INVALID_ARGUMENT);
+        return std::string(error.what());
+    };
+    CHECK(refusal({}).find("either every_ms or cron") != std::string::npos);
+    CHECK(refusal({1h, "@daily"}).find("either every_ms or cron") != std::string::npos);
+    CHECK(refusal({1h, "", "Europe/Berlin"}).find("needs cron") != std::string::npos);
+    CHECK(refusal({{}, "0 24 * * *"}).find("wrong hour") != std::string::npos);
+    CHECK(refusal({{}, "@daily", "Europe/Berlim"}).find("Europe/Berlim") != std::string::npos);
+    CHECK(refusal({{}, std::string("@daily\0x", 8)}).find("NUL") != std::string::npos);
+}
+
+static void test_the_outcome_is_recorded(const etcd::Client &client)
+{
+    const auto write = [](const etcd::JobRun &run) {
+        run.lock().put_async("/schedule-cpp/written", "", {}, [](int64_t, const etcd::Error &error) { CHECK(!error); });
+    };
+    const auto writing = client.run_on_schedule("writes", missed(client, "writes"), write, never_stops);
+    until_state(client, "writes", etcd::JobState::succeeded);
+    CHECK(client.kv().get("/schedule-cpp/written").has_value());
+
+    const auto fail = [](const etcd::JobRun &) { throw std::runtime_error("no disk"); };
+    const auto throwing = client.run_on_schedule("throws", missed(client, "throws"), fail, never_stops);
+    CHECK(until_state(client, "throws", etcd::JobState::failed).reason == "no disk");
+
+    const auto record = [](const etcd::JobRun &run) { run.fail("no paper"); };
+    const auto recording = client.run_on_schedule("records", missed(client, "records"), record, [](int64_t) {});
+    CHECK(until_state(client, "records", etcd::JobState::failed).reason == "no paper");
+}
+
+static void test_a_failed_run_is_repeated_with_attempts(const etcd::Client &client)
+{
+    Recorder<int64_t> attempts;
+    etcd::JobSchedule schedule;
+    schedule.every = std::getenv("UNDER_MEMCHECK") != nullptr ? 5s : 1s;
+    schedule.attempts = 2;
+    const auto fail = [&](const etcd::JobRun &run) {
+        attempts.add(run.attempt());
+        throw 7;
+    };
+    const auto job = client.run_on_schedule("repeats", schedule, fail, [](int64_t) {});
+    size_t start = 0;
+    while (attempts.nth(start) != 2)
+        start++;
+    CHECK(attempts.nth(start + 1) == 1);
+}
+
+/// `end(host, subscription)` makes the library stop the work, which then returns as if it had succeeded.
+template <typename End>
+static void test_stopped_work_is_interrupted(const etcd::Config &config, const std::string &name, End end)
+{
+    const auto observer = etcd::Client::connect(config);
+    auto host = etcd::Client::connect(config);
+    Recorder<int64_t> started, stopped;
+    const auto work = [&](const etcd::JobRun &run) {
+        started.add(run.lock().token());
+        CHECK(stopped.nth(0) == run.lock().token());
+    };
+    auto job = host.run_on_schedule(name, missed(host, name), work, [&](int64_t token) { stopped.add(token); });
+    const int64_t token = started.nth(0);
+    end(host, job);
+    CHECK(stopped.nth(0) == token && until_state(observer, name, etcd::JobState::interrupted).token == token);
+}
+
+int main(int argc, char **argv)
+{
+    CHECK(argc > 1);
+    auto config = config_of(argv);
+    config.prefix = "/schedule-cpp";
+    const auto client = etcd::Client::connect(config);
+    test_a_wrong_schedule_is_refused(client);
+    test_the_outcome_is_recorded(client);
+    test_a_failed_run_is_repeated_with_attempts(client);
+    test_stopped_work_is_interrupted(config, "closed", [](etcd::Client &host, auto &) { host.close(); });
+    test_stopped_work_is_interrupted(config, "cancelled", [](auto &, etcd::Subscription &job) { job.cancel(); });
+    test_stopped_work_is_interrupted(config, "lost", [](etcd::Client &host, auto &) {
+        host.kv().remove(etcd::Range::prefix("/schedule-cpp/locks/lost/"));
+    });
+}
