@@ -7,5 +7,6 @@ pub mod leftovers;
 pub mod logins;
 pub mod periods;
 pub mod staleness;
+pub mod starts;
 pub mod stranded;
 pub mod timeouts;

@@ -23,6 +23,8 @@ thread_local! {
     static LAST_NANOS: Cell<u64> = const { Cell::new(0) };
     /// Prevents recursion: tokio calls `clock_gettime` while we read its clock.
     static IS_READING_CLOCK: Cell<bool> = const { Cell::new(false) };
+    /// By how much the real-time clock was set, in nanoseconds.
+    static WALL_CLOCK_OFFSET: Cell<i64> = const { Cell::new(0) };
     static RANDOM_STATE: Cell<u64> = const { Cell::new(0) };
     /// The state of the random numbers when the clock was started.
     static INITIAL_RANDOM_STATE: Cell<u64> = const { Cell::new(0) };
@@ -52,6 +54,11 @@ pub(crate) fn start_clock() {
     INITIAL_RANDOM_STATE.set(RANDOM_STATE.get());
 }
 
+/// Sets the real-time clock of all clients forward, or with a negative number back.
+pub(crate) fn step_wall_clock(millis: i64) {
+    WALL_CLOCK_OFFSET.set(WALL_CLOCK_OFFSET.get() + millis * 1_000_000);
+}
+
 /// The nanoseconds since the simulation began.
 pub(crate) fn elapsed_nanos() -> u64 {
     if let Some(start_time) = START.get()
@@ -72,9 +79,10 @@ unsafe extern "C" fn clock_gettime(clock: clockid_t, time: *mut timespec) -> c_i
         // SAFETY: the arguments are those of the caller, for the same function.
         return unsafe { libc::syscall(libc::SYS_clock_gettime, clock as c_long, time) as c_int };
     }
-    let (nanos, base) = (elapsed_nanos(), if clock == libc::CLOCK_REALTIME { DATE } else { UPTIME });
+    let (base, offset) = if clock == libc::CLOCK_REALTIME { (DATE, WALL_CLOCK_OFFSET.get()) } else { (UPTIME, 0) };
+    let nanos = (base * 1_000_000_000 + elapsed_nanos()).saturating_add_signed(offset);
     let simulated_time =
-        timespec { tv_sec: (base + nanos / 1_000_000_000) as libc::time_t, tv_nsec: (nanos % 1_000_000_000) as c_long };
+        timespec { tv_sec: (nanos / 1_000_000_000) as libc::time_t, tv_nsec: (nanos % 1_000_000_000) as c_long };
     // SAFETY: guaranteed by the caller.
     unsafe { time.write(simulated_time) };
     0

@@ -37,6 +37,7 @@ mod progress;
 mod quiet;
 mod recovery;
 mod restore;
+mod schedule;
 mod services;
 mod shared;
 mod spread;
@@ -61,6 +62,7 @@ pub const ALL: &[Scenario] = &[
     Scenario { name: "lock", run: |options, settings| run(options, settings, lock::run) },
     Scenario { name: "shared", run: |options, settings| run(options, settings, shared::run) },
     Scenario { name: "job", run: |options, settings| run(options, settings, job::run) },
+    Scenario { name: "schedule", run: |options, settings| run(options, settings, schedule::run) },
     Scenario { name: "healthy", run: |options, settings| run(options, settings, healthy::run) },
     Scenario {
         name: "progress",
