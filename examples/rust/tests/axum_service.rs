@@ -3,10 +3,11 @@
 use std::process::Stdio;
 
 use gocore_etcd_core::Document;
+use gocore_etcd_core::etcd_client::{AlarmAction, AlarmOptions, AlarmType};
 use gocore_etcd_tests::cargo::{build_files, cargo, remove_package_env};
 use gocore_etcd_tests::fixtures::{WAIT_TIMEOUT, client_of};
 use gocore_etcd_tests::skip::skips_long_test_outside_ci;
-use gocore_etcd_tests::{Etcd, Server, eventually};
+use gocore_etcd_tests::{Etcd, Server, eventually, free_port};
 use tokio::io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader};
 use tokio::net::{TcpListener, TcpSocket, TcpStream};
 use tokio::process::{Child, Command};
@@ -84,4 +85,25 @@ async fn instances_follow_their_settings_and_hand_over_the_work_at_sigterm() {
     not_listening.bind("127.0.0.1:0".parse().unwrap()).unwrap();
     store(not_listening.local_addr().unwrap(), "two").await;
     listed(0).await;
+}
+
+#[tokio::test]
+async fn it_serves_and_logs_while_etcd_is_full() {
+    let (server, directory) = (Server::plain().await, tempfile::tempdir().expect("a directory"));
+    let mut etcd = server.client().await;
+    let mut member = AlarmOptions::new();
+    member.with_member(etcd.status().await.expect("status").leader());
+    etcd.alarm(AlarmAction::Activate, AlarmType::Nospace, Some(member)).await.expect("an alarm");
+    let address = format!("127.0.0.1:{}", free_port());
+    let mut command = Command::new(env!("CARGO_BIN_EXE_axum_service"));
+    command.env("ETCDCTL_ENDPOINTS", server.endpoint()).env("LISTEN", &address).current_dir(directory.path());
+    command.env("BILLING_DATABASE", server.address().to_string()).env("BILLING_API_KEY", "one");
+    let mut service = command.stderr(Stdio::piped()).kill_on_drop(true).spawn().expect("it runs");
+    let mut lines = BufReader::new(service.stderr.take().expect("piped")).lines();
+    let mut awaited = vec!["campaigning has failed", "WARN"];
+    while !awaited.is_empty() {
+        let line = timeout(WAIT_TIMEOUT, lines.next_line()).await.expect("it logs").expect("UTF-8").expect("it runs");
+        awaited.retain(|text| !line.contains(text));
+    }
+    assert_eq!(status_at(&address, "one").await, "200");
 }
