@@ -84,7 +84,7 @@ def test_sigterm_ends_the_program_with_threads_in_an_outage(start_ending_program
     if has_started:
         etcd_client.kv.wait_for(etcd_client.key("report"), timeout=60)
         etcd.stop()
-    warning = b"no report in this minute" if has_started else b"Connection refused"
+    warning = b"a job cannot start for now" if has_started else b"Connection refused"
     assert any(warning in line for line in program.stderr)
     program.terminate()
     assert program.wait(timeout=60) == 0
