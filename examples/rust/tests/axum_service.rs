@@ -94,7 +94,8 @@ async fn it_serves_and_logs_while_etcd_is_full() {
     let mut member = AlarmOptions::new();
     member.with_member(etcd.status().await.expect("status").leader());
     etcd.alarm(AlarmAction::Activate, AlarmType::Nospace, Some(member)).await.expect("an alarm");
-    let address = format!("127.0.0.1:{}", free_port());
+    let (port, _reservation) = free_port();
+    let address = format!("127.0.0.1:{port}");
     let mut command = Command::new(env!("CARGO_BIN_EXE_axum_service"));
     command.env("ETCDCTL_ENDPOINTS", server.endpoint()).env("LISTEN", &address).current_dir(directory.path());
     command.env("BILLING_DATABASE", server.address().to_string()).env("BILLING_API_KEY", "one");
