@@ -101,6 +101,28 @@ async fn a_file_that_stays_open_is_read_after_a_long_pause() {
     assert!(written_at.elapsed() >= READ_INTERVAL);
 }
 
+#[cfg(target_os = "linux")]
+#[tokio::test]
+async fn a_write_without_an_open_is_read_after_a_short_pause() {
+    use std::io::Write;
+
+    use gocore_etcd_tests::eventually;
+    use gocore_etcd_tests::fixtures::WAIT_TIMEOUT;
+
+    let directory = tempfile::tempdir().unwrap();
+    // So the watch sees neither an open nor a close, as on Docker Desktop.
+    let mut writer = std::fs::File::create(directory.path().join("app.yaml")).unwrap();
+    let mut watch = FileWatch::new(FileSource::new(directory.path(), "app").unwrap());
+    watch.next().await.unwrap();
+    writer.write_all(b"port: 1").unwrap();
+    let is_noticed = async || watch.notifications.is_being_written().then_some(());
+    eventually(WAIT_TIMEOUT, "the write is noticed", is_noticed).await;
+    watch.postpone_read();
+    assert_eq!(watch.next_read_at, watch.written_at + UNSEEN_WRITER_DELAY);
+    tokio::time::pause();
+    assert_eq!(watch.next().await.unwrap().document, Document::from_yaml("port: 1").ok());
+}
+
 #[tokio::test]
 async fn a_managers_watch_reports_the_same_content_again_only_if_the_manager_has_seen_another() {
     let directory = tempfile::tempdir().unwrap();
