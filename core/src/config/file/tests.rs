@@ -1,11 +1,12 @@
 use std::cell::Cell;
-use std::fs::Permissions;
+use std::fs::{self, Permissions};
 use std::os::unix::fs::{MetadataExt, PermissionsExt, symlink};
+use std::path::PathBuf;
 
 use tempfile::TempDir;
 
 use super::*;
-use crate::config::Value;
+use crate::config::{Value, yaml};
 
 struct Fixture {
     directory: TempDir,
