@@ -12,6 +12,7 @@ use super::{LOAD, NO_SUCH_FILE, passed_over, text};
 use crate::base::error::{Error, ErrorKind, Result};
 use crate::base::sync::locked;
 use crate::config::document::Document;
+use crate::config::tree::raw_value::RawMap;
 use crate::config::yaml::{self, Place};
 
 const MAKE_OPTIONAL: &str = "to start without it, make it optional, as `FileSource(directory, name, optional=True)` \
@@ -134,14 +135,9 @@ impl FileState {
         Ok(bytes)
     }
 
-    /// Reads the document for a watch.
-    pub(super) fn load_for_watch(&self) -> Result<Document> {
-        let bytes = self.read()?;
-        if text::is_blank(&bytes) {
-            // Whoever has truncated the file may still be writing it, the disk is full, or a script has failed.
-            return Err(self.error(LOAD, ErrorKind::NotFound).with_detail("the file is empty"));
-        }
-        self.parse(&bytes)
+    /// Refuses an unknown tag.
+    pub(super) fn check_read_whole(&self, document: &RawMap) -> Result<()> {
+        document.first_unread().map_or(Ok(()), |why| Err(self.error(LOAD, ErrorKind::Malformed).with_detail(why)))
     }
 
     /// Logs the parser's warnings, but only if they have changed, because a watch reads the file often.
