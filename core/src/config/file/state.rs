@@ -8,14 +8,15 @@ use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use super::{LOAD, NO_SUCH_FILE, passed_over, text};
+use super::format::FileFormat;
+use super::{LOAD, NO_FORMAT, NO_SUCH_FILE, passed_over, text};
 use crate::base::error::{Error, ErrorKind, Result};
 use crate::base::sync::locked;
 use crate::config::document::Document;
 use crate::config::tree::raw_value::RawMap;
 use crate::config::yaml::{self, Place};
 
-const MAKE_OPTIONAL: &str = "to start without it, make it optional, as `FileSource(directory, name, optional=True)` \
+const MAKE_OPTIONAL: &str = "to start without it, make it optional, as `FileSource(…, optional=True)` \
                              does in Python, `optional` in Rust and `set_optional` in C and C++; a manager takes that \
                              as `source` in place of `path`";
 
@@ -37,6 +38,7 @@ impl fmt::Debug for Content {
 #[derive(Debug)]
 pub(super) struct FileState {
     pub(super) file: PathBuf,
+    pub(super) format: FileFormat,
     /// The path as a string, for errors and logs.
     pub(super) display_path: String,
     /// The warnings that were last logged for the file.
@@ -52,15 +54,16 @@ pub(super) struct FileState {
 
 impl FileState {
     /// Warns if the path is probably a mistake.
-    pub(super) fn new(file: &Path) -> Self {
+    pub(super) fn new(file: &Path, format: FileFormat) -> Self {
         let display_path = file.display().to_string();
-        let directory_advice = file.parent().and_then(passed_over::advice_for_directory);
+        let directory_advice = file.parent().and_then(passed_over::advice_for_tilde);
         if let Some(advice) = &directory_advice {
             tracing::warn!(file = display_path, "{advice}");
         }
         Self {
             // Otherwise it would be another file after the program has changed its directory.
             file: std::path::absolute(file).unwrap_or_else(|_| file.to_owned()),
+            format,
             display_path,
             warnings: Mutex::default(),
             last_parsed: Mutex::default(),
@@ -73,7 +76,7 @@ impl FileState {
     /// Where these entries are written in the last valid content.
     pub(super) fn places_of(&self, entries: &[Vec<String>]) -> Vec<Option<Place>> {
         let Content(bytes, _) = locked(&self.last_parsed).clone();
-        text::places_of(&bytes, entries)
+        text::places_of(&bytes, self.format, entries)
     }
 
     pub(super) fn error(&self, op: &'static str, kind: ErrorKind) -> Error {
@@ -93,7 +96,7 @@ impl FileState {
         };
         let mut failure = self.error(op, kind);
         if error.kind() == io::ErrorKind::NotADirectory {
-            failure = failure.with_detail("give the file's directory as the path, and its name without .yaml");
+            failure = failure.with_detail(format!("give a directory and a name, or only the path of the file; {NO_FORMAT}"));
         }
         failure.with_source(error)
     }
@@ -155,7 +158,7 @@ impl FileState {
             // A manager tells the results of two loads apart by their address.
             return Ok(Document::from_raw(raw.clone()).with_warnings(last.warnings().to_vec()));
         }
-        let document = text::parse(bytes).map_err(|why| self.error(LOAD, ErrorKind::Malformed).with_detail(why))?;
+        let document = text::parse(bytes, self.format).map_err(|why| self.error(LOAD, ErrorKind::Malformed).with_detail(why))?;
         self.warn(document.warnings());
         *locked(&self.last_parsed) = Content(bytes.into(), document.clone());
         Ok(document)

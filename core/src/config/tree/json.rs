@@ -28,7 +28,7 @@ pub(crate) fn without_comments(text: &str) -> Option<String> {
 }
 
 /// Replaces the comments in what looks like an object by spaces, and its `trailing_commas`. All positions stay.
-fn blank_comments(text: &str, trailing_commas: bool) -> Option<String> {
+pub(crate) fn blank_comments(text: &str, trailing_commas: bool) -> Option<String> {
     text.trim_start_matches('\u{feff}').trim_start().starts_with(['{', '/']).then_some(())?;
     let (mut bytes, mut at, mut is_in_string, mut comma) = (text.as_bytes().to_vec(), 0, false, None);
     while at < bytes.len() {
