@@ -9,7 +9,7 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use super::format::FileFormat;
-use super::{LOAD, NO_FORMAT, NO_SUCH_FILE, passed_over, text};
+use super::{LOAD, NO_FORMAT, passed_over, text};
 use crate::base::error::{Error, ErrorKind, Result};
 use crate::base::sync::locked;
 use crate::config::document::Document;
@@ -101,11 +101,11 @@ impl FileState {
         failure.with_source(error)
     }
 
-    /// The error for a file that must exist. Blocks on disk I/O.
-    pub(super) fn missing_error(&self) -> Error {
+    /// The error for a file that must exist. It says `what` if the directory above it does. Blocks on disk I/O.
+    pub(super) fn missing_error(&self, what: &str) -> Error {
         let missing = match self.file.parent().filter(|directory| !directory.is_dir()) {
             Some(directory) => format!("there is no directory {}", directory.display()),
-            None => NO_SUCH_FILE.to_owned(),
+            None => what.to_owned(),
         };
         let advice = self.directory_advice.clone().or_else(|| passed_over::advice(&self.file));
         let advice = advice.as_deref().unwrap_or("create it, or correct the path");
