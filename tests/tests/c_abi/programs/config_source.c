@@ -186,11 +186,37 @@ static void test_file_source(void)
     remove_directory(directory, "app");
 }
 
+static void test_path_and_secrets(void)
+{
+    char directory[200], path[220];
+    gocore_etcd_config_source *source;
+
+    snprintf(path, sizeof path, "%s/app.yaml", fresh_directory(directory));
+    write_file(directory, "app", "port = 80\n");
+    EXPECT(OK, gocore_etcd_config_source_open_path(path, GOCORE_ETCD_FILE_FORMAT_TOML, &source, &err));
+    check_document(source, "{\"port\":80}");
+    gocore_etcd_config_source_free(source);
+
+    EXPECT(OK, gocore_etcd_config_source_open_secrets(directory, &source, &err));
+    check_document(source, "{\"app.yaml\":\"port = 80\"}");
+    EXPECT(READ_ONLY, gocore_etcd_config_source_save(source, "{}", NULL, 0, NULL, &err));
+    gocore_etcd_config_source_free(source);
+
+    write_file(directory, "app", "port: 81\n");
+    EXPECT(OK, gocore_etcd_config_source_open_path(path, GOCORE_ETCD_FILE_FORMAT_BY_EXTENSION, &source, &err));
+    check_document(source, "{\"port\":81}");
+    gocore_etcd_config_source_free(source);
+    EXPECT(INVALID_ARGUMENT,
+           gocore_etcd_config_source_open_path(directory, GOCORE_ETCD_FILE_FORMAT_BY_EXTENSION, &source, &err));
+    remove_directory(directory, "app");
+}
+
 int main(int argc, char **argv)
 {
     gocore_etcd_client *client;
     CHECK(argc > 1);
     test_file_source();
+    test_path_and_secrets();
     client = connect_to(argv);
     test_load_and_save(client);
     test_watch(client);

@@ -121,6 +121,31 @@ static void test_file_source()
     std::filesystem::remove_all(directory);
 }
 
+static void test_path_and_secrets()
+{
+    const auto directory = std::filesystem::temp_directory_path() / ("gocore-etcd-" + std::to_string(getpid()));
+    const auto toml = (directory / "app.toml").string();
+    const auto other = (directory / "app.conf").string();
+    etcd::ConfigSource::file(toml).save(R"({"db": {"pool": 5}})");
+    std::filesystem::copy_file(toml, other);
+    CHECK(etcd::ConfigSource::file(other, etcd::FileFormat::toml).load().json == R"({"db":{"pool":5}})");
+    CHECK(thrown_by([&] { etcd::ConfigSource::file(other, etcd::FileFormat::json).load(); }) ==
+          GOCORE_ETCD_STATUS_MALFORMED);
+    etcd::Error error;
+    CHECK(!etcd::ConfigSource::file(other, error) && error.status() == GOCORE_ETCD_STATUS_INVALID_ARGUMENT);
+
+    std::ofstream(directory / "db_seed") << "007\n";
+    const auto secrets = etcd::ConfigSource::secrets(directory.string());
+    etcd::ConfigManagerSettings settings;
+    settings.path = toml;
+    settings.defaults = R"({"db": {"pool": 1, "seed": ""}})";
+    settings.overlays = {&secrets};
+    const auto manager = etcd::ConfigManager::create(settings);
+    manager.read();
+    CHECK(manager.get() == R"({"db":{"pool":5,"seed":"007"}})");
+    std::filesystem::remove_all(directory);
+}
+
 /// With `lazy`, connecting does not wait for etcd. The requests report that etcd is unavailable.
 static void test_lazy_connect()
 {
@@ -141,6 +166,7 @@ int main(int argc, char **argv)
 {
     CHECK(argc > 1);
     test_file_source();
+    test_path_and_secrets();
     test_lazy_connect();
     auto client = etcd::Client::connect(config_of(argv));
     test_load_and_save(client);
