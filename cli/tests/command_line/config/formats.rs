@@ -1,0 +1,39 @@
+//! `import`, `diff` and `export` take YAML, JSON and TOML.
+
+use std::fs;
+
+use crate::shell::Shell;
+
+#[tokio::test]
+async fn the_extension_or_the_flag_chooses_the_format() {
+    let (shell, folder) = (Shell::open().await, tempfile::tempdir().unwrap());
+    let [toml, json, other] = ["a.TOML", "a.json", "a.conf"].map(|name| folder.path().join(name).display().to_string());
+    let text = "version = 1.10\nzip = \"01234\"\n\n[[routes]]\npath = \"/\"\n";
+    fs::write(&other, text).unwrap();
+    shell.config(&["import", "app", &other], 65).await;
+    shell.config(&["import", "app", &other, "--format", "toml"], 0).await;
+    for file in [&toml, &json] {
+        assert_eq!(shell.config(&["export", "app", file], 0).await.err, "");
+        shell.config(&["diff", "app", file], 0).await;
+    }
+    assert_eq!(fs::read_to_string(&toml).unwrap(), text);
+    let exported = shell.config(&["export", "app", "-", "--format", "json"], 0).await;
+    assert_eq!(exported.out, fs::read_to_string(&json).unwrap());
+    assert_eq!(exported.json()["routes"][0]["path"], "/");
+
+    fs::write(&toml, "# version = 1\n").unwrap();
+    assert!(shell.config(&["import", "app", &toml], 65).await.err.contains("no values"));
+}
+
+#[tokio::test]
+async fn an_export_names_the_values_that_its_format_changes() {
+    let (shell, folder) = (Shell::open().await, tempfile::tempdir().unwrap());
+    // An earlier version has exported YAML under any name.
+    let backup = folder.path().join("backup.json").display().to_string();
+    fs::write(&backup, "pool: 1\nproxy: null\ntokens: {hush: yes}\nzip: 01234\n").unwrap();
+    shell.config(&["import", "app", &backup, "--format", "json"], 65).await;
+    shell.config(&["import", "app", &backup], 0).await;
+    let warnings = shell.config(&["export", "app", "-", "--format", "toml"], 0).await.err;
+    assert_eq!(warnings.lines().count(), 3, "{warnings}");
+    assert!(warnings.contains("proxy: ") && warnings.contains("zip: ") && !warnings.contains("hush"), "{warnings}");
+}
