@@ -35,6 +35,21 @@ pub const TARGETS: &[Target] = &[
         ],
     },
     Target {
+        name: "json",
+        run: config::fuzz::json,
+        seeds: &[
+            "{\n\t// note\n\t\"a\": [1.10, \"\\ud83d\\ude00\",], /* b */\n\t\"c\": {}\n}\0{\"a\": [null], \"c\": {\"d\": 1e3}}",
+        ],
+    },
+    Target {
+        name: "toml",
+        run: config::fuzz::toml,
+        seeds: &[
+            "# note\na.b = 0x1f\nc = [\n  1, # one\n  {d.e = ''},\n]\n\n[f.g]\nh = 2024-05-01\n\0c = [{d.f = 2}]\nf.i = \"\"\"\nj\n\"\"\"",
+            "[[a]]\r\nb = 1\r\n[a.c]\r\n[[a]]\r\n[d]\0[[a]]\n[[a]]\nb = nan\n[[a.c]]\n[d.'e.f']",
+        ],
+    },
+    Target {
         name: "path",
         run: config::fuzz::path,
         seeds: &["a: {B.c: [1, {d: 2}]}\0a.b.c[1].d", "a: {k.io/os: [x]}\0a.k\\.io/os.0", "a: {b.c: 1}\0a.\"b.c\""],

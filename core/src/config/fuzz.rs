@@ -3,6 +3,7 @@
 use super::document::Document;
 pub(crate) use super::etcd::fuzz_history_copy as history_copy;
 use super::etcd::stored_and_loaded;
+use super::file::{FileFormat, edit_text};
 use super::tree::letter_case::Matching;
 use super::tree::path::Path;
 use super::tree::value::Value;
@@ -33,6 +34,30 @@ pub(crate) fn yaml_edit(input: &[u8]) {
     let Ok(edited) = edit_document(text, &new, Heirs::MayRewrite) else { return };
     let read = Document::from_yaml(&edited).expect("edited YAML is read");
     assert_eq!(*read.nested(), new.to_plain_map(), "{edited:?}");
+}
+
+/// A JSON file has the same values after it was written again, and those of another file after an edit.
+pub(crate) fn json(input: &[u8]) {
+    file(input, FileFormat::Json);
+}
+
+/// The same for TOML, whose editor also refuses no change.
+pub(crate) fn toml(input: &[u8]) {
+    file(input, FileFormat::Toml);
+}
+
+/// The text after the NUL is a second file, to whose values the first one is changed.
+fn file(input: &[u8], format: FileFormat) {
+    let mut parts = input.splitn(2, |byte| *byte == 0);
+    let text = parts.next().unwrap_or_default();
+    let Ok(old) = Document::from_file_bytes(text, format) else { return };
+    let written = old.to_file_text(format).expect("what was read can be stored");
+    assert_eq!(Document::from_file_bytes(written.as_bytes(), format).expect("a written file is read"), old);
+    let Some(Ok(new)) = parts.next().map(|text| Document::from_file_bytes(text, format)) else { return };
+    match edit_text(text, format, &new.raw(), Heirs::Keep) {
+        Ok(edited) => assert_eq!(Document::from_file_bytes(&edited, format).expect("an edited file is read"), new),
+        Err(error) => assert_eq!(format, FileFormat::Json, "{error:?}"),
+    }
 }
 
 /// A value that was set at a path is found there, and can be removed.
