@@ -66,33 +66,18 @@ async fn a_path_beside_a_source_is_refused() {
 }
 
 #[tokio::test]
-async fn a_path_that_looks_like_a_file_is_named_once_unless_it_is_a_directory() {
-    let (directory, log) = (tempfile::tempdir().expect("a directory"), Log::capture("warn"));
-    for _ in 0..2 {
-        let manager = manager("shop").path(directory.path().join("app.yaml")).save_defaults(true);
-        manager.read().await.expect("read");
-        manager.read().await.expect("read");
-    }
-    assert!(directory.path().join("app.yaml/shop.yaml").is_file());
-    let advice = format!("give the path `{}` and the name `app`", directory.path().display());
-    assert_eq!((log.lines(&["WARN"]).len(), log.lines(&["as a directory", &advice]).len()), (1, 1), "{}", log.text());
-    FileSource::new(directory.path().join("conf.d"), "").expect("a source");
-    FileSource::new(directory.path().join("other.json"), "").expect("a source");
-    assert_eq!(log.lines(&["WARN"]).len(), 2, "{}", log.text());
-}
-
-#[tokio::test]
-async fn the_error_for_a_missing_directory_that_looks_like_a_file_says_what_to_give_instead() {
+async fn a_file_in_another_format_than_the_named_one_is_not_named() {
     let directory = tempfile::tempdir().expect("a directory");
-    let error = manager("shop").path(directory.path().join("app.yaml")).read().await.expect_err("no directory");
-    assert!(error.to_string().contains("and the name `app`"), "{error}");
+    fs::write(directory.path().join("app.json"), "{}").expect("written");
+    let manager = manager("app").path(directory.path().join("app.toml")).save_defaults(true);
+    assert_eq!(warnings_of_two_reads(manager).await, [""; 0]);
 }
 
 #[tokio::test]
 async fn the_error_for_a_file_as_the_path_says_what_to_give_instead() {
     let file = tempfile::NamedTempFile::new().expect("a file");
     let error = FileSource::new(file.path(), "").expect("a source").load().await.expect_err("not a directory");
-    assert!(error.to_string().contains("give the file's directory as the path"), "{error}");
+    assert!(error.to_string().contains("or only the path of the file"), "{error}");
 }
 
 #[test]

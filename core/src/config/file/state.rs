@@ -96,7 +96,8 @@ impl FileState {
         };
         let mut failure = self.error(op, kind);
         if error.kind() == io::ErrorKind::NotADirectory {
-            failure = failure.with_detail(format!("give a directory and a name, or only the path of the file; {NO_FORMAT}"));
+            failure =
+                failure.with_detail(format!("give a directory and a name, or only the path of the file; {NO_FORMAT}"));
         }
         failure.with_source(error)
     }
@@ -158,7 +159,8 @@ impl FileState {
             // A manager tells the results of two loads apart by their address.
             return Ok(Document::from_raw(raw.clone()).with_warnings(last.warnings().to_vec()));
         }
-        let document = text::parse(bytes, self.format).map_err(|why| self.error(LOAD, ErrorKind::Malformed).with_detail(why))?;
+        let document =
+            text::parse(bytes, self.format).map_err(|why| self.error(LOAD, ErrorKind::Malformed).with_detail(why))?;
         self.warn(document.warnings());
         *locked(&self.last_parsed) = Content(bytes.into(), document.clone());
         Ok(document)

@@ -55,7 +55,14 @@ impl Values<'_> {
     }
 
     /// `dotted` leads from the brackets to `table`.
-    fn add_edits(&self, table: &InlineTable, dotted: &str, old: &Entries, new: &Entries, edits: &mut Vec<Edit>) -> Option<()> {
+    fn add_edits(
+        &self,
+        table: &InlineTable,
+        dotted: &str,
+        old: &Entries,
+        new: &Entries,
+        edits: &mut Vec<Edit>,
+    ) -> Option<()> {
         for (key, toml) in table {
             let (old_value, value) = (old.get(key)?, new.get(key));
             let Some(below) = toml.as_inline_table().filter(|table| table.is_dotted()) else {

@@ -1,0 +1,75 @@
+"""A path may name a file in YAML, JSON or TOML, and a directory of secrets is an overlay."""
+
+import json
+import tomllib
+from dataclasses import dataclass, field, replace
+from datetime import date
+
+import pytest
+
+from gocore_etcd import FileSource, InvalidArgumentError, ReadOnlyError, config
+from support.async_adapter import each_api
+
+
+@dataclass
+class Bank:
+    url: str = ""
+    seed: str = ""
+
+
+@dataclass
+class Shop:
+    proxy: str | None = None
+    timeout: int | None = 30
+    since: date = date(2020, 1, 1)
+    bank: Bank = field(default_factory=Bank)
+
+
+@each_api
+@pytest.mark.parametrize(("name", "parse"), [("app.json", json.loads), ("app.toml", tomllib.loads)])
+def test_other_programs_read_what_a_manager_has_written(api, make_manager, tmp_path, name, parse):
+    values = {"text": "a\x1b\"'\\\r\n\U0001f600", "rate": 1e21, "routes": [{"a b": {"c.d": []}}], "empty": {}}
+    manager = make_manager({"port": 1}, path=tmp_path / name, save_defaults=True)
+    manager.read()
+    manager.set("more", values)
+    assert parse((tmp_path / name).read_text()) == {"port": 1, "more": values}
+    assert api.FileSource(tmp_path / name).load().nested() == {"port": 1, "more": values}
+
+
+@each_api
+def test_a_file_with_any_name_is_read_in_the_given_format(api, tmp_path):
+    (tmp_path / "app.conf").write_text("port = 2\n")
+    assert api.FileSource(tmp_path / "app.conf", format="toml").load().nested() == {"port": 2}
+    for arguments in [{"format": "ini"}, {"name": "app", "format": "toml"}]:
+        with pytest.raises(InvalidArgumentError, match="format"):
+            api.FileSource(tmp_path, **arguments)
+
+
+def test_with_a_name_the_path_is_a_directory(tmp_path):
+    FileSource(tmp_path / "conf.json", "app").save({"port": 2})
+    assert (tmp_path / "conf.json" / "app.yaml").read_text() == "port: 2\n"
+
+
+def test_toml_keeps_a_date_and_stores_none_only_where_it_is_read_back(tmp_path):
+    file = tmp_path / "app.toml"
+    file.write_text("proxy = 'p'\nsince = 2024-05-01\n")
+    manager = config.Manager("app", Shop, path=file)
+    assert manager.read().since == date(2024, 5, 1)
+    manager.update(lambda shop: replace(shop, proxy=None, since=date(2025, 1, 31)))
+    with pytest.raises(InvalidArgumentError, match="timeout"):
+        manager.set("timeout", None)
+    assert file.read_text() == "since = 2025-01-31\n"
+
+
+@each_api
+def test_a_mounted_secret_applies_and_is_never_stored(api, make_manager, config_dir, tmp_path):
+    mount = tmp_path / "secrets"
+    mount.mkdir()
+    (mount / "bank_seed").write_text("007\n")
+    manager = make_manager(Shop(), overlays=[api.FileSource.secrets(mount)])
+    manager.set("bank", replace(manager.read().bank, url="a"))
+    assert manager.update(lambda shop: replace(shop, bank=replace(shop.bank, url="b"))).bank == Bank("b", "007")
+    assert "007" not in config_dir.file.read_text()
+    with pytest.raises(ReadOnlyError):
+        api.FileSource.secrets(mount).save({})
+    assert make_manager(Shop(), overlays=[api.FileSource.secrets(mount / "none", optional=True)]).read().bank.seed == ""
