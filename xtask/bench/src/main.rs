@@ -8,6 +8,7 @@
 //! - [`scaling`]: operations whose time must not grow with the amount of data
 //! - [`rolling`]: what a burst of changes in a large service costs a client with a view
 //! - [`sizes`]: what large settings and services cost in Python and C++, beside a baseline
+//! - [`files`]: reading and changing TOML and JSON beside other Python packages, for `--files`
 //! - [`surfaces`]: the same operations through the C and Python interfaces, and through other Python packages
 //! - [`worker`], [`build`]: the processes that run these operations
 //! - [`go`]: the comparison with the Go package go-core/etcd, for `--go`
@@ -21,6 +22,7 @@ mod build;
 mod cpp;
 mod cpp_peer;
 mod failures;
+mod files;
 mod go;
 mod hand_over;
 mod measure;
@@ -75,6 +77,9 @@ fn run(options: &Options) -> Result<()> {
     }
     if let Some(peer) = &options.cpp_peer {
         return runtime()?.block_on(cpp::run(&options.turns, peer, options.library.as_deref()));
+    }
+    if options.files_only {
+        return files::run(options.seconds);
     }
     let etcd = Etcd::locate()?;
     eprintln!("{}", cpp_peer::LEFT_OUT);

@@ -6,13 +6,14 @@ use anyhow::{Result, bail};
 
 use super::rows::{CPP_ROWS, ROWS};
 
-const SPEED_OPTIONS: [&str; 11] = [
+const SPEED_OPTIONS: [&str; 12] = [
     "seconds",
     "json",
     "core_only",
     "surfaces_only",
     "rolling_only",
     "sizes_only",
+    "files_only",
     "tables",
     "library",
     "go",
@@ -42,6 +43,9 @@ pub(crate) struct Options {
     /// Run only the measurements of large settings and services, in Python and C++
     #[arg(long = "sizes", conflicts_with_all = ["core_only", "surfaces_only", "rolling_only", "go", "cpp_peer"])]
     pub(crate) sizes_only: bool,
+    /// Run only the measurements of settings files, beside Python's tomllib, json and tomlkit
+    #[arg(long = "files", conflicts_with_all = ["json", "core_only", "surfaces_only", "rolling_only", "sizes_only", "go", "cpp_peer"])]
+    pub(crate) files_only: bool,
     /// With --surfaces: only these tables
     #[arg(long, value_delimiter = ',', requires = "surfaces_only", value_parser = ["get", "gets", "lock", "pick", "event", "snapshot"])]
     pub(crate) tables: Vec<String>,
