@@ -14,7 +14,7 @@ nav:
       - Overview: index.md
       - Start: [getting-started.md, installing.md, concepts.md, connecting.md]
       - Guides:
-          [keys.md, locks.md, jobs.md, elections.md, services.md, settings.md, configuration.md, command-line.md, testing.md, recipes.md]
+          [keys.md, locks.md, jobs.md, elections.md, services.md, settings.md, files.md, configuration.md, command-line.md, testing.md, recipes.md]
       - In production: [guarantees.md, lifecycle.md, rollout.md, troubleshooting.md, deployment.md, monitoring.md, performance.md]
       - Languages: [python.md, python-hosts.md, c-and-cpp.md, rust.md, other-languages.md]
       - Reference: [client-options.md, errors.md, settings-rules.md, storage-format.md]
