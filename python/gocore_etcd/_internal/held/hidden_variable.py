@@ -98,15 +98,14 @@ def _on_drop(  # noqa: PLR0917
     current_frame: Callable[[], FrameType] = sys._getframe,  # the globals may be gone at exit  # noqa: SLF001
 ) -> None:
     frame = current_frame().f_back
-    if frame is None or not _drops_result(frame, place):
+    if frame is None or not _drops_result(frame, place) or not native.is_held():
         return
     variable = _Variable(client, native)
     if _add_variable(frame, f"_gocore_etcd_{place.offset}", variable):
         _variables[_key(client, folder, name)] = variable
         if not isinstance(native, Run):
             native.begin_last_ttl()
-        if (has_ended := _end_test(frame)) is not None:
-            _EndCheck(variable, has_ended).start(native)
+        _EndCheck(variable, _end_test(frame)).start(native)
 
 
 def _drops_result(frame: FrameType, place: _Place) -> bool:
@@ -147,8 +146,8 @@ def _calls_locals(code: CodeType) -> bool:
     return any(each.argval == "locals" for each in loads)
 
 
-def _end_test(frame: FrameType) -> Callable[[], bool] | None:
-    """Return a function that tells another thread whether this frame has ended. None if it could not know."""
+def _end_test(frame: FrameType) -> Callable[[], bool]:
+    """Return a function that tells another thread whether this frame is known to have ended."""
     flags = frame.f_code.co_flags
     if flags & _COROUTINE and (task := current_task()) is not None:
         reference = weakref.ref(task)
@@ -156,7 +155,7 @@ def _end_test(frame: FrameType) -> Callable[[], bool] | None:
     may_be_suspended = flags & (_GENERATOR | _COROUTINE | _ASYNC_GENERATOR) or uses_greenlets()
     # Without the GIL, it is not safe to read the frames of another thread.
     if may_be_suspended or IS_FREE_THREADED or not flags & _FUNCTION:
-        return None
+        return lambda: False
     return partial(_has_left_stack, threading.get_ident(), id(frame))
 
 
@@ -168,7 +167,7 @@ def _has_left_stack(thread_id: int, frame_id: int) -> bool:
 
 
 class _EndCheck(dispatch.Waiter):
-    """Clears a variable whose function has ended, about once in each TTL.
+    """Clears a variable when it is lost, and checks about once in each TTL whether its function has ended.
 
     An exception keeps the variables of the functions that it has ended, and the program may store it, as a future does.
     """
@@ -178,14 +177,13 @@ class _EndCheck(dispatch.Waiter):
         self._has_ended = has_ended
 
     def start(self, native: Lock | Leadership | Run) -> None:
-        if native.is_held():
-            nanos = int(max(native.remaining(), _MIN_CHECK_INTERVAL) * 1e9)
-            dispatch.process_state().post(native.wait_lost(nanos), self)
+        nanos = int(max(native.remaining(), _MIN_CHECK_INTERVAL) * 1e9)
+        dispatch.process_state().post(native.wait_lost(nanos), self)
 
     def complete(self, _: object, /) -> None:
         if (variable := self._variable()) is None or (native := variable.native) is None:
             return
-        if self._has_ended():
+        if not native.is_held() or self._has_ended():
             variable.clear()
         else:
             self.start(native)
