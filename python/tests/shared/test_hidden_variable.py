@@ -41,7 +41,7 @@ def test_a_function_keeps_what_its_statements_drop_until_it_returns(client, othe
 
     assert serve() == {"statement", "leadership", "first", "second", "while", "if", "job"}
     until(lambda: not held(other_client))
-    until(lambda: "a lock ends only after its TTL and the function" in caplog.text)
+    until(lambda: "a lock ends after its TTL, but not before the function" in caplog.text)
     assert other_client.jobs()[0].state == "interrupted"
 
 
