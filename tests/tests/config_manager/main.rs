@@ -31,6 +31,7 @@ mod reports;
 mod secret_files;
 mod serde_oracle;
 mod set;
+mod set_sections;
 mod similar_names;
 mod spellings;
 mod start;

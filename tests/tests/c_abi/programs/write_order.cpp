@@ -1,9 +1,10 @@
 // The writes of one key keep the order of their calls, and other keys stay concurrent. `write_order ENDPOINT` tests the
-// order. With `PROXY slow` or `PROXY held` after that, the test delays or holds back etcd's responses.
+// order. With `PROXY slow`, `closing` or `held` after that, the test delays or holds back etcd's responses.
 #include "check.hpp"
 
 #include <atomic>
 #include <future>
+#include <thread>
 
 /// Without the order, a third of the rounds or more go wrong.
 constexpr int rounds = 20;
@@ -114,6 +115,29 @@ static void test_a_release_follows_the_guarded_writes(const etcd::Client &client
         CHECK(client.lock(name, {30s, 60s}).is_held());
 }
 
+static void test_the_end_of_a_lease_follows_its_transactions(const etcd::Client &client)
+{
+    Calls calls{client};
+    const auto finish_under = [&](int64_t lease) {
+        for (const char *state : {"starting", "running", "saving"})
+            client.kv().put_async("/worker", state, {}, calls.next());
+        const auto txn = put_in_txn("/result", std::to_string(lease)).then(etcd::Op::put("/worker", "done", lease));
+        client.kv().commit_async(txn, {}, calls.next());
+        return lease;
+    };
+    const auto released = client.lease(1h), released_later = client.lease(1h);
+    finish_under(released.id());
+    released.release();
+    CHECK(value_of(client, "/result") == std::to_string(released.id()) && value_of(client, "/worker") == "missing");
+    finish_under(released_later.id());
+    released_later.release_async({}, calls.next());
+    client.leases().revoke(finish_under(client.leases().grant(1h)));
+    const int64_t destroyed = finish_under(client.lease(1h).id());
+    calls.wait();
+    while (client.leases().time_to_live(destroyed))
+        std::this_thread::yield();
+}
+
 static void test_the_end_of_a_leaders_work_follows_its_writes(char **argv)
 {
     Recorder<std::string> errors;
@@ -171,6 +195,28 @@ static void test_sources_and_managers(const etcd::Client &client)
     // It must not wait for a validator that only this thread can dispatch.
     manager.unset_async("n", {}, calls.next());
     manager.set("other", 1);
+    calls.wait();
+}
+
+static void test_a_queued_set_does_not_undo_a_later_one(const etcd::Client &client)
+{
+    const auto source = client.config_source("overtaken");
+    etcd::ConfigManagerSettings settings;
+    settings.source = &source;
+    // No queued write can save before this thread dispatches its validator.
+    settings.validate = [](std::string_view) { return std::string(); };
+    const auto manager = etcd::ConfigManager::create(settings);
+    Calls calls{client};
+    int conflicts = 0;
+    const auto count = [&](const etcd::Error &error) { conflicts += error.status() == GOCORE_ETCD_STATUS_CONFLICT; };
+    manager.set_async("mode", "draining", {}, count);
+    manager.set_async("mode", "stopped", {}, calls.next());
+    manager.unset_async("mode", {}, count);
+    manager.set_async("other", 1, {}, calls.next());
+    manager.set("mode", "stopped");
+    calls.wait();
+    CHECK(conflicts == 2 && source.load().json == R"({"mode":"stopped","other":1})");
+    manager.set_async("mode", "serving", {}, calls.next());
     calls.wait();
 }
 
@@ -238,13 +284,52 @@ static void meet_the_test(const char *event)
 }
 
 /// Each write takes at least 200 ms, so the queue outlasts the request timeout.
-static void test_a_long_queue_is_no_error(const etcd::Client &client)
+static void test_a_long_queue_is_no_error_and_a_backlog_is_named(const etcd::Config &config)
 {
+    Counter warnings;
+    const auto log = etcd::subscribe_log(etcd::LogLevel::warn, [&](const etcd::LogRecord &record) {
+        if (record.message.find("the writes of a key are more than") != std::string_view::npos)
+            warnings.add();
+    });
+    const auto client = etcd::Client::connect(config);
     meet_the_test("connected");
     Calls calls{client};
     for (int n = 0; n < 30; ++n)
         client.kv().put_async("/progress", std::to_string(n), {}, calls.next());
+    while (calls.open > 2)
+        client.dispatch(1, 60s);
+    CHECK(warnings.count() == 0);
+    for (int n = 0; n < 100; ++n)
+        client.kv().put_async("/progress", "late", {}, [](auto, auto) {});
+    warnings.wait_until(1);
+    etcd::Error error;
+    client.kv().put("/progress", "done", {0, 2s}, error);
+    CHECK(std::string_view(error.what()).find("still queued behind") != std::string_view::npos);
     calls.wait();
+    CHECK(warnings.count() == 1);
+}
+
+/// Each write takes at least 20 ms, so closing has no time for the whole queue.
+static void test_closing_with_a_backlog(etcd::Config config, const etcd::Client &direct)
+{
+    config.dispatch = false;
+    const auto puts = etcd::Client::connect(config), transactions = etcd::Client::connect(config);
+    meet_the_test("connected");
+    std::atomic<int> unsent{0};
+    const auto count = [&](auto, const etcd::Error &error) { unsent += error && !error.maybe_applied(); };
+    for (int n = 1; n <= 300; ++n)
+        transactions.kv().commit_async(put_in_txn("/counted", std::to_string(n)), {}, count);
+    etcd::Error error;
+    transactions.close(error);
+    std::fprintf(stderr, "%d were not sent; %s\n", unsent.load(), error.what());
+    CHECK(error.status() == GOCORE_ETCD_STATUS_DEADLINE_EXCEEDED);
+    CHECK(std::string_view(error.what()).find(std::to_string(unsent) + " writes were not sent") != std::string_view::npos);
+    transactions.close();
+
+    for (int n = 1; n <= 300; ++n)
+        puts.kv().put_async("/newest", std::to_string(n), {}, [](auto, auto) {});
+    puts.close();
+    CHECK(value_of(direct, "/newest") == "300");
 }
 
 /// No response arrives, so a write reaches etcd only if it waits for no other.
@@ -272,7 +357,9 @@ int main(int argc, char **argv)
         test_a_release_follows_the_guarded_writes(client);
         test_the_end_of_a_leaders_work_follows_its_writes(argv);
         test_closing_finishes_the_queue_and_the_result_behind_it(argv, client);
+        test_the_end_of_a_lease_follows_its_transactions(client);
         test_sources_and_managers(client);
+        test_a_queued_set_does_not_undo_a_later_one(client);
         test_a_write_that_times_out_while_it_waits_is_not_sent();
         test_the_writes_of_a_manager_fail_together_in_an_outage();
         return 0;
@@ -280,7 +367,9 @@ int main(int argc, char **argv)
     config.endpoints = {argv[2]};
     config.request_timeout = 5s;
     if (argv[3] == std::string("slow"))
-        test_a_long_queue_is_no_error(etcd::Client::connect(config));
+        test_a_long_queue_is_no_error_and_a_backlog_is_named(config);
+    else if (argv[3] == std::string("closing"))
+        test_closing_with_a_backlog(config, client);
     else
         test_other_keys_are_concurrent(etcd::Client::connect(config), client);
 }
