@@ -43,6 +43,18 @@ asio::awaitable<void> write_report(const etcd::Client &client)
     co_await async_etcd<>(unlock, asio::use_awaitable);
 }
 
+struct Reports {
+    int edition = 0;
+    GOCORE_ETCD_FIELDS(edition)
+};
+
+asio::awaitable<void> next_edition(const etcd::TypedConfigManager<Reports> &settings)
+{
+    const auto change = [](Reports &reports) { ++reports.edition; };
+    const auto update = [&](auto done) { settings.update_async(change, {}, done); };
+    co_await async_etcd<>(update, asio::use_awaitable);
+}
+
 int main(int argc, char **argv)
 try {
     asio::io_context io; // before the client, whose last handlers post to it
@@ -51,10 +63,16 @@ try {
     if (config.endpoints.empty())
         config.endpoints.push_back("127.0.0.1:2379");
     const auto client = etcd::Client::connect(config);
+    const auto source = client.config_source("reports");
+    etcd::ConfigManagerSettings options;
+    options.source = &source; // the base, which `update` writes to
+    const auto settings = etcd::TypedConfigManager<Reports>::create(options);
 
     auto written = asio::co_spawn(io, write_report(client), asio::use_future);
+    auto counted = asio::co_spawn(io, next_edition(settings), asio::use_future);
     io.run();
     written.get(); // throws what the coroutine has thrown
+    counted.get();
 
     const auto get = [&](auto done) { client.kv().get_async("/report", {}, done); };
     std::future<std::optional<etcd::Entry>> entry = async_etcd<std::optional<etcd::Entry>>(get, asio::use_future);

@@ -42,6 +42,7 @@ async fn coroutines_and_futures_of_asio_wait_for_calls_and_throw_their_errors() 
     for program in &programs {
         assert_eq!(run(program.clone(), vec![server.endpoint()]).await.stdout, b"the report is written\n");
     }
+    assert_eq!(value(&server, "/go-core/config/reports/edition").await, Some(programs.len().to_string()));
     server.client().await.alarm(AlarmAction::Activate, AlarmType::Nospace, None).await.expect("etcd is full");
     let output = tokio::process::Command::new(&programs[0]).arg(server.endpoint()).output().await.expect("it runs");
     assert_eq!(output.status.code(), Some(1), "{output:?}");

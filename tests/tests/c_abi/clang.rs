@@ -63,9 +63,11 @@ impl Clang {
 #[tokio::test]
 async fn settings_in_a_struct_are_the_same_with_libcxx() {
     let Some(clang) = Clang::get() else { return };
-    let program = clang.compile("tests/tests/c_abi/programs/typed_settings.cpp", &["-Wshadow"]);
     let server = Server::plain().await;
-    run(program, vec![server.endpoint()]).await;
+    for source in ["typed_settings.cpp", "typed_writes.cpp"] {
+        let program = clang.compile(&format!("tests/tests/c_abi/programs/{source}"), &["-Wshadow"]);
+        run(program, vec![server.endpoint()]).await;
+    }
 }
 
 /// libc++ compares the addresses of types, and libstdc++ their names.

@@ -255,25 +255,35 @@ fn a_mistake_in_the_struct_of_the_settings_does_not_compile_and_the_first_error_
         return;
     }
     needs!(Cplusplus);
+    const CREATE: &str = "auto manager = TypedConfigManager<Settings>::create({});";
+    const NO_SETTING: &str = "not a type of settings";
+    let with_members = |members| format!("struct Settings {{ {members} }}; {CREATE}");
+    let derived = |members| format!("struct Settings : Base {{ {members} }}; {CREATE}");
+    let update = |change| format!("void use(TypedConfigManager<Base> &manager) {{ manager.update({change}); }}");
     let mistakes = [
-        ("int port, forgotten; GOCORE_ETCD_FIELDS(port)", "structured binding"),
-        ("int port;", "write GOCORE_ETCD_FIELDS"),
-        ("enum class Level {} level; GOCORE_ETCD_FIELDS(level)", "an enumeration setting_names"),
+        (with_members("int port, forgotten; GOCORE_ETCD_FIELDS(port)"), "structured binding"),
+        (with_members("int port;"), "write GOCORE_ETCD_FIELDS"),
+        (with_members("enum class Level {} level; GOCORE_ETCD_FIELDS(level)"), "an enumeration setting_names"),
+        (with_members("std::map<int, int> by_number; GOCORE_ETCD_FIELDS(by_number)"), NO_SETTING),
+        (with_members("std::vector<std::wstring> wide; GOCORE_ETCD_FIELDS(wide)"), NO_SETTING),
+        (derived("std::optional<int> a, forgotten; GOCORE_ETCD_DERIVED_FIELDS(Base, a)"), "must list every member"),
+        (update("[](Base copy) { ++copy.port; }"), "not as a copy"),
     ];
     check_unless_cached("fields", file!(), || {
         let dir = tempfile::tempdir().expect("a directory");
         let source = dir.path().join("fields.cpp");
-        for (members, expected) in mistakes {
+        for (mistake, expected) in mistakes {
             let program = format!(
-                "#include <gocore_etcd/typed_config_manager.hpp>\nstruct Settings {{ {members} }};\n\
-                 auto manager = gocore::etcd::TypedConfigManager<Settings>::create({{}});\n"
+                "#include <gocore_etcd/typed_config_manager.hpp>\nusing namespace gocore::etcd;\n\
+                 struct Base {{ int port; GOCORE_ETCD_FIELDS(port) }};\n{mistake}\n"
             );
             fs::write(&source, program).expect("written");
             let mut command = compiler("g++", "c++17");
             let output = command.arg("-fsyntax-only").arg(&source).env("LC_ALL", "C").output().expect("it runs");
             let printed = String::from_utf8_lossy(&output.stderr);
-            let first = printed.lines().find(|line| line.contains(" error: "));
-            assert!(first.is_some_and(|first| first.contains(expected)), "{members}: {printed}");
+            let errors: Vec<_> = printed.lines().filter(|line| line.contains(" error: ")).collect();
+            assert!(errors.first().is_some_and(|first| first.contains(expected)), "{mistake}: {printed}");
+            assert!(expected != NO_SETTING || errors.len() == 1, "{mistake}: {printed}");
         }
     });
 }

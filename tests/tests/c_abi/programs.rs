@@ -6,7 +6,9 @@ use std::time::Duration;
 
 use gocore_etcd_core::ErrorKind;
 use gocore_etcd_tests::c::compile_if_changed;
-use gocore_etcd_tests::{Agent, Pki, Proxy, Server, ServerOptions, needs, skip_or_fail_in_ci};
+use gocore_etcd_tests::{
+    Agent, Cluster, Pki, Proxy, Server, ServerOptions, needs, repeat_if_stalled, skip_or_fail_in_ci,
+};
 use serde_json::json;
 
 use crate::fixtures::{
@@ -198,6 +200,7 @@ pub(crate) fn memory_checked_programs() -> Vec<&'static str> {
             "config_manager.cpp",
             "settings.cpp",
             "typed_settings.cpp",
+            "typed_writes.cpp",
             "owner_async.cpp",
             "write_order.cpp",
             "received.cpp",
@@ -275,6 +278,13 @@ async fn settings_in_a_struct_are_exact_and_a_value_that_does_not_fit_is_refused
 }
 
 #[tokio::test]
+async fn structs_have_the_programs_own_types_and_their_writes_store_only_what_has_changed() {
+    needs!(Cplusplus);
+    let cluster = Cluster::start(3).await;
+    run(compile("typed_writes.cpp"), cluster.endpoints()).await;
+}
+
+#[tokio::test]
 async fn leases_of_cplusplus_are_owned_and_their_keys_go_with_them() {
     run_cplusplus_program("lease.cpp").await;
 }
@@ -346,6 +356,24 @@ async fn a_queue_of_writes_may_outlast_the_request_timeout_and_other_keys_wait_f
         }
         assert!(program.wait(TIMEOUT).await.success(), "{fault}: {}", program.last_lines());
     }
+}
+
+#[tokio::test]
+async fn closing_stores_the_newest_put_of_a_busy_key_and_reports_the_other_writes_that_it_drops() {
+    const TIMEOUT: Duration = Duration::from_secs(120);
+    needs!(Cplusplus);
+    let program = compile("write_order.cpp");
+    repeat_if_stalled(async |stalls| {
+        let server = Server::plain().await;
+        stalls.watch(&server);
+        let proxy = Proxy::start(server.address());
+        let mut program = Agent::spawn(&program, [server.endpoint(), proxy.endpoint(), "closing".to_owned()]);
+        program.expect("connected", TIMEOUT).await;
+        proxy.delay(Duration::from_millis(20));
+        program.send(&json!({})).expect("it runs");
+        assert!(program.wait(TIMEOUT).await.success(), "{}", program.last_lines());
+    })
+    .await;
 }
 
 #[tokio::test]
