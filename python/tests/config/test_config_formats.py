@@ -1,5 +1,6 @@
 """A path may name a file in YAML, JSON or TOML, and a directory of secrets is an overlay."""
 
+import asyncio
 import json
 import tomllib
 from dataclasses import dataclass, field, replace
@@ -7,7 +8,7 @@ from datetime import date
 
 import pytest
 
-from gocore_etcd import FileSource, InvalidArgumentError, ReadOnlyError, config
+from gocore_etcd import FileSource, InvalidArgumentError, ReadOnlyError, aio, config
 from support.async_adapter import each_api
 
 
@@ -62,14 +63,20 @@ def test_toml_keeps_a_date_and_stores_none_only_where_it_is_read_back(tmp_path):
 
 
 @each_api
-def test_a_mounted_secret_applies_and_is_never_stored(api, make_manager, config_dir, tmp_path):
+def test_a_mounted_secret_applies_and_is_never_stored(make_manager, config_dir, tmp_path):
     mount = tmp_path / "secrets"
     mount.mkdir()
     (mount / "bank_seed").write_text("007\n")
-    manager = make_manager(Shop(), overlays=[api.FileSource.secrets(mount)])
+    manager = make_manager(Shop(), overlays=[FileSource.secrets(mount)])
     manager.set("bank", replace(manager.read().bank, url="a"))
-    assert manager.update(lambda shop: replace(shop, bank=replace(shop.bank, url="b"))).bank == Bank("b", "007")
+    updated = manager.update(change=lambda shop: replace(shop, bank=replace(shop.bank, url="b")))
+    assert updated.bank == Bank("b", "007")
     assert "007" not in config_dir.file.read_text()
+    assert make_manager(Shop(), overlays=[FileSource.secrets(mount / "none", optional=True)]).read().bank.seed == ""
+
+
+def test_a_directory_of_secrets_is_only_read(tmp_path):
+    (tmp_path / "bank_seed").write_text("007\n")
+    assert asyncio.run(aio.FileSource.secrets(tmp_path).load()).nested() == {"bank_seed": "007"}
     with pytest.raises(ReadOnlyError):
-        api.FileSource.secrets(mount).save({})
-    assert make_manager(Shop(), overlays=[api.FileSource.secrets(mount / "none", optional=True)]).read().bank.seed == ""
+        FileSource.secrets(tmp_path).save({})

@@ -52,7 +52,7 @@ async fn a_file_with_another_extension_needs_its_format() {
         assert!(error.kind() == ErrorKind::InvalidArgument && error.to_string().contains("format"), "{error}");
     }
     let manager = manager(settings("a", 80)).source(FileSource::from_path_as(&file, FileFormat::Toml));
-    assert_eq!(*manager.load().await.expect("read").get(), settings("a", 1));
+    assert_eq!(*manager.read().await.expect("read"), settings("a", 1));
 }
 
 #[tokio::test]
@@ -61,7 +61,7 @@ async fn a_directory_may_be_named_like_a_file() {
     // The `/` is only needed until it exists.
     for (path, port) in [("conf.json/", 1), ("conf.json", 2)] {
         let manager = manager(settings("a", port)).path(directory.path().join(path)).save_defaults(true);
-        assert_eq!(*manager.load().await.expect("read").get(), settings("a", 1));
+        assert_eq!(*manager.read().await.expect("read"), settings("a", 1));
     }
     assert!(directory.path().join("conf.json/app.yaml").is_file());
 }

@@ -67,7 +67,7 @@ async fn a_file_is_named_and_read_like_the_variable_of_its_field() {
         (".hidden", b"\xff"),
     ];
     let (log, mount) = (Log::capture("warn"), Mount::with(&files));
-    let settings = mount.manager().load().await.expect("read").get();
+    let settings = mount.manager().read().await.expect("read");
     assert_eq!(settings["bank"], json!({"login": "007", "seed": "a\nb\n", "pin": 12, "url": ""}));
     assert_eq!(settings["pool"], 2);
     assert_eq!(log.lines(&["WARN"]), [""; 0]);
@@ -94,7 +94,8 @@ async fn a_type_without_defaults_tells_which_files_it_reads() {
 #[tokio::test]
 async fn a_directory_without_a_file_for_any_field_gets_one_warning() {
     let (log, mount) = (Log::capture("warn"), Mount::with(&[("app_bank_seed", b"hush")]));
-    let manager = mount.manager().load().await.expect("read");
+    let manager = mount.manager();
+    manager.read().await.expect("read");
     manager.read().await.expect("read");
     assert_eq!(log.lines(&["WARN", "app_bank_seed"]).len(), 1, "{}", log.text());
 }
@@ -180,7 +181,8 @@ async fn a_watch_keeps_a_secret_whose_file_was_emptied_until_that_is_removed() {
 #[tokio::test]
 async fn neither_an_update_nor_the_set_of_a_section_stores_a_secret() {
     let mount = Mount::with(&[("bank_seed", b"hush1"), ("bank_pin", b"4711")]);
-    let manager = mount.manager().load().await.expect("read");
+    let manager = mount.manager();
+    manager.read().await.expect("read");
     let before_rotation = manager.get()["bank"].clone();
     mount.write("bank_seed", b"hush2");
     manager.read().await.expect("read");

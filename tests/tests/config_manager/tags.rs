@@ -16,8 +16,8 @@ fn shop(directory: &Directory) -> Manager<Value> {
 async fn a_tag_in_the_section_of_another_program_is_a_warning_and_stays() {
     let text = "pool: 2\ndeploy: {role: !Sub \"arn:${Account}\", zones: [!Ref a]}\n";
     let (log, directory) = (Log::capture("warn"), Directory::with(text));
-    let manager = shop(&directory).load().await.expect("read");
-    assert_eq!(manager.get()["pool"], 2);
+    let manager = shop(&directory);
+    assert_eq!(manager.read().await.expect("read")["pool"], 2);
     assert_eq!(log.lines(&["WARN", "line 2", "is a tag"]).len(), 2, "{}", log.text());
     manager.set("pool", 3).await.expect("set");
     assert_eq!(directory.read(), text.replace("pool: 2", "pool: 3"));
