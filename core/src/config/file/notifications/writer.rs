@@ -2,10 +2,10 @@
 
 /// What has happened to a file. Only Linux tells more than `Changed`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[cfg_attr(not(any(target_os = "linux", test)), expect(dead_code))]
 pub(super) enum Action {
     Opened,
     ClosedByReader,
-    #[cfg_attr(not(any(target_os = "linux", test)), expect(dead_code))]
     Written,
     /// Closed by a writer, created, renamed or removed.
     Finished,
