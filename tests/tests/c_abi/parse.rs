@@ -91,9 +91,9 @@ fn parse_struct(definition: &str) -> Option<(String, Vec<TypedName>)> {
 
 /// The same for a callback type.
 fn parse_callback(definition: &str) -> Option<(String, Callback)> {
-    let (returns, rest) = definition.split_once(';')?.0.split_once(" (*")?;
+    let (returns, rest) = definition.split_once(';')?.0.split_once("(*")?;
     let (name, parameters) = rest.split_once(")(")?;
-    Some((name.to_owned(), (returns.to_owned(), parse_items(parameters.strip_suffix(')')?, ','))))
+    Some((name.to_owned(), (returns.trim_end().to_owned(), parse_items(parameters.strip_suffix(')')?, ','))))
 }
 
 impl Header {
