@@ -125,6 +125,23 @@ async fn a_manager_waits_for_values_that_were_deleted_just_before_its_start() {
     }
 }
 
+#[tokio::test]
+async fn a_start_waits_only_briefly_for_an_overlay_that_was_deleted() {
+    let server = Server::plain().await;
+    let client = client_of(&server).await;
+    let overlay = client.config_source("app").expect("a source");
+    client.kv().put("/go-core/config/app/host", "old").await.expect("put");
+    client.kv().delete(Range::key("/go-core/config/app/host")).await.expect("delete");
+    // A fixed pause shows in each try.
+    let mut shortest = Duration::MAX;
+    for _ in 0..5 {
+        let began = Instant::now();
+        manager(settings("default", 80)).overlay(overlay.clone()).read().await.expect("read");
+        shortest = shortest.min(began.elapsed());
+    }
+    assert!((Duration::from_millis(100)..Duration::from_millis(750)).contains(&shortest), "{shortest:?}");
+}
+
 /// A configuration in which another program adds a value each time before it is saved.
 struct ContendedSource<S>(S, Client, AtomicUsize);
 

@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use super::assignment::Assignment;
-use super::turns::Turn;
+use super::turns::{Turn, Turns};
 use crate::base::error::{Error, ErrorKind, Result};
 use crate::base::time::Backoff;
 use crate::config::document::Document;
@@ -23,7 +23,7 @@ pub struct Attempt {
     pause: Backoff,
     /// Counts from 1.
     number: usize,
-    _turn: Option<Turn>,
+    turn: Option<Turn>,
 }
 
 /// What an attempt does.
@@ -44,14 +44,14 @@ pub(crate) enum Work {
 
 impl Attempt {
     pub(crate) fn first(work: Work, turn: Option<Turn>) -> Self {
-        Self { work, pause: Backoff::new(MIN_PAUSE, MAX_PAUSE), number: 1, _turn: turn }
+        Self { work, pause: Backoff::new(MIN_PAUSE, MAX_PAUSE), number: 1, turn }
     }
 
     /// Pauses, and returns the attempt that follows this failed one.
     ///
     /// # Errors
     /// `error`, unless it is a conflict and attempts are left.
-    pub(crate) async fn next_after(mut self, error: Error) -> Result<Self> {
+    pub(crate) async fn next_after(mut self, error: Error, turns: &Turns) -> Result<Self> {
         if error.kind() != ErrorKind::Conflict {
             return Err(error);
         }
@@ -59,6 +59,9 @@ impl Attempt {
             return Err(error.append_detail(&format!("others have saved first in {MAX_ATTEMPTS} attempts")));
         }
         self.number += 1;
+        if let Some(turn) = self.turn.take() {
+            self.turn = Some(turns.after_conflict(turn).await);
+        }
         self.pause.pause().await;
         Ok(self)
     }

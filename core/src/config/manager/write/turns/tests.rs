@@ -37,3 +37,44 @@ async fn quick_writes_take_turns_however_long_the_queue_is() {
 async fn in_an_outage_the_waits_do_not_add_up() {
     assert_eq!(beginnings(Duration::from_secs(8)).await[1..], [TURN_TIMEOUT; 9]);
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_write_with_a_short_timeout_waits_for_a_third_of_it_for_each_turn() {
+    let (turns, limit) = (Turns::default(), Duration::from_millis(300));
+    let (slow, called) = (turns.take().await, Instant::now());
+    Deadline::after(limit).scope(turns.take()).await;
+    assert!((limit / 4..=limit / 3).contains(&called.elapsed()), "{:?}", called.elapsed());
+    drop(slow);
+
+    // Quick turns do not add up to that limit.
+    let write = async |_| {
+        let turn = Deadline::after(limit).scope(turns.take()).await;
+        sleep(limit / 10).await;
+        turn.head_of_queue.is_some()
+    };
+    assert_eq!(join_all((0..8).map(write)).await, [true; 8]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn writes_that_a_pause_has_released_take_turns_again_after_a_conflict() {
+    let (turns, called) = (Turns::default(), Instant::now());
+    let (pause, duration) = (TURN_TIMEOUT * 2, TURN_TIMEOUT / 10);
+    let write = async |at: u32| {
+        let turn = turns.take().await;
+        tokio::time::sleep_until(called + pause + Duration::from_millis(at.into())).await;
+        let _turn = turns.after_conflict(turn).await;
+        let began = called.elapsed();
+        sleep(duration).await;
+        began
+    };
+    assert_eq!(join_all((0..10).map(write)).await, (0..10).map(|ahead| pause + duration * ahead).collect::<Vec<_>>());
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_conflict_does_not_cost_a_write_its_turn() {
+    let turns = Turns::default();
+    let first = turns.take().await;
+    let mut second = pin!(turns.take());
+    assert!(second.as_mut().now_or_never().is_none());
+    assert!(turns.after_conflict(first).now_or_never().is_some_and(|turn| turn.head_of_queue.is_some()));
+}
