@@ -1,7 +1,7 @@
 //! Documents that are too large for etcd, and users with few permissions.
 
 use etcd_client::Permission;
-use gocore_etcd_core::config::{Document, Map, Value};
+use gocore_etcd_core::config::{Document, Map, RollbackTarget, Value};
 use gocore_etcd_core::{Error, ErrorKind};
 use gocore_etcd_tests::fixtures::{client_of, client_of_user};
 use gocore_etcd_tests::{Etcd, Server, ServerOptions, skip_or_fail_in_ci};
@@ -97,4 +97,39 @@ async fn a_user_needs_permissions_for_the_keys_of_the_configuration_alone() {
     expect_error(ErrorKind::PermissionDenied, other.save(&document_with_leaves(3, 1)).await);
     expect_error(ErrorKind::PermissionDenied, other.save_if(&document_with_leaves(3, 1), 0).await);
     expect_error(ErrorKind::PermissionDenied, other.watch().expect("watch").next().await);
+}
+
+#[tokio::test]
+async fn a_document_grows_only_as_far_as_a_rollback_can_restore_it() {
+    // Up to 100 values, an unconditional save sends only differences too.
+    for (count, is_conditional) in [(145, true), (72, false)] {
+        let (_server, _client, source) = server_with_source().await;
+        let document = |count_now| large_document(count_now, 10, 1_450_000 / count);
+        let mut revision = source.save(&document(count)).await.expect("save");
+        let mut accepted = count;
+        let refused = loop {
+            assert!(accepted < count + 20, "it is never refused");
+            let grown = document(accepted + 1);
+            let saved = if is_conditional { source.save_if(&grown, revision).await } else { source.save(&grown).await };
+            let Ok(saved) = saved else { break expect_error(ErrorKind::ResourceExhausted, saved) };
+            (accepted, revision) = (accepted + 1, saved);
+        };
+        assert!(accepted > count && refused.to_string().contains("rollback"), "{accepted}: {refused}");
+        source.save(&json(r#"{"wrong": "file"}"#)).await.expect("save");
+        source.rollback(RollbackTarget::Revision(revision)).await.expect("rollback");
+        assert!(source.load().await.expect("load").nested() == document(accepted).nested());
+    }
+}
+
+#[tokio::test]
+async fn a_document_that_is_too_large_already_can_be_changed_and_rolled_back() {
+    let (_server, client, source) = server_with_source().await;
+    for at in 0..20 {
+        client.kv().put(format!("{PREFIX}{at:010}"), "x".repeat(100_000)).await.expect("put");
+    }
+    let before = source.load().await.expect("load").revision();
+    source.save_if(&large_document(21, 10, 100_000), before).await.expect("it grows");
+    source.save(&large_document(14, 10, 100_000)).await.expect("it shrinks");
+    source.rollback(RollbackTarget::Revision(before)).await.expect("a rollback may outgrow a request");
+    assert_eq!(stored(&client).await.len(), 20);
 }
