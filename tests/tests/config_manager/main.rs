@@ -11,6 +11,7 @@ mod dotted_keys;
 mod enums;
 mod etcd;
 mod expansion;
+mod failed_handlers;
 mod file_mistakes;
 mod file_writers;
 mod files;

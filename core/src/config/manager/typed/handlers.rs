@@ -1,0 +1,90 @@
+//! The change and error handlers of a Rust program.
+
+use std::error::Error as StdError;
+use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::sync::Arc;
+
+use futures_util::FutureExt;
+use tokio::sync::watch;
+use tokio_util::sync::DropGuard;
+
+use crate::base::error::{Error, panic_message};
+use crate::config::manager::engine::changes::{BeforeFailure, Change, Changes};
+
+/// None until a configuration without defaults is loaded, and after its reset.
+pub(super) type Active<T> = Option<Arc<T>>;
+pub(super) type ErrorHandler = Arc<dyn Fn(&Error) + Send + Sync>;
+type ChangeFunction<T> = Box<dyn Fn(&T, &T) + Send + Sync>;
+
+pub(super) struct Handlers<T> {
+    pub(super) change: Vec<Arc<ChangeHandler<T>>>,
+    /// Ends the tasks of the handlers that await.
+    pub(super) tasks: Vec<DropGuard>,
+    pub(super) error: Vec<ErrorHandler>,
+    /// The `old` of the first change, if there are no defaults.
+    pub(super) initial: Active<T>,
+    /// The configuration of the last change, for those who await changes.
+    pub(super) latest: watch::Sender<Active<T>>,
+}
+
+impl<T> Handlers<T> {
+    pub(super) fn none(initial: Active<T>) -> Self {
+        let latest = watch::Sender::new(initial.clone());
+        Self { change: Vec::new(), tasks: Vec::new(), error: Vec::new(), initial, latest }
+    }
+}
+
+/// A handler that does not await. All of these share one listener, so each keeps its own failure.
+pub(super) struct ChangeHandler<T> {
+    function: ChangeFunction<T>,
+    before_failure: BeforeFailure<Active<T>>,
+}
+
+impl<T> ChangeHandler<T> {
+    pub(super) fn new(function: ChangeFunction<T>) -> Self {
+        Self { function, before_failure: BeforeFailure::default() }
+    }
+
+    /// Calls it for a change, and again for what it has missed before. `failed` gets the reason of each panic.
+    pub(super) fn call(&self, change: &Change<Active<T>>, initial: &Active<T>, failed: impl Fn(&str)) {
+        let [old, new] = change.documents.each_ref().map(|document| &document.0);
+        let before_failure = self.before_failure.take_for_retry(old, new);
+        for old in [old].into_iter().chain(&before_failure) {
+            let (Some(old_value), Some(new_value)) = (old.value.as_ref().or(initial.as_ref()), &new.value) else {
+                continue;
+            };
+            if let Some(message) = call_catching_panic(|| (self.function)(old_value, new_value)) {
+                self.before_failure.record(old);
+                failed(&format!("it panicked: {message}"));
+            }
+        }
+    }
+}
+
+/// Awaits a handler for each change, until the manager is reset. `failed` gets the reason of each failure.
+pub(super) async fn run_async<T: Send + Sync + 'static, F>(
+    mut changes: Changes<Active<T>>,
+    initial: Active<T>,
+    mut handler: impl FnMut(Arc<T>, Arc<T>) -> F,
+    failed: impl Fn(&str),
+) where
+    F: Future<Output = Result<(), Box<dyn StdError + Send + Sync>>>,
+{
+    while let Some(change) = changes.next().await {
+        let (Some(old), Some(new)) = (change.old.clone().or(initial.clone()), change.new.clone()) else { continue };
+        let why = match AssertUnwindSafe(async { handler(old, new).await }).catch_unwind().await {
+            Ok(Ok(())) => continue,
+            Ok(Err(error)) => error.to_string(),
+            Err(panic) => format!("it panicked: {}", panic_message(&*panic)),
+        };
+        change.retry.request();
+        failed(&why);
+    }
+}
+
+/// Calls a handler, and returns the message of its panic, if there is one.
+pub(super) fn call_catching_panic(handler: impl FnOnce()) -> Option<String> {
+    let panic = catch_unwind(AssertUnwindSafe(handler)).err()?;
+    tracing::error!("a handler of the configuration panicked; the others are still called");
+    Some(panic_message(&*panic).to_owned())
+}
