@@ -268,3 +268,37 @@ def test_a_value_that_is_read_in_another_spelling_is_reported_as_hidden(make_man
     revision = source.save({"max_size": 1, "maxsize": 2})
     make_manager(source=source, report=True).start_watch()
     assert (report_at(revision)["hidden"], report_at(revision)["hidden_by"]) == (["maxsize"], ["max_size"])
+
+
+def test_a_report_always_says_which_kind_a_value_must_have(make_manager, client, report_at):
+    source = client.config_source("app")
+    make_manager({"timeout": 5}, overlays=[source], report=True).start_watch()
+    report = report_at(source.save({"timeout": "hunter2"}))
+    assert report["reason"].startswith("timeout: expected a number, found a string")
+    assert "hunter2" not in json.dumps(report)
+
+
+@each_api
+def test_a_change_that_a_handler_has_missed_is_not_reported_as_applied(make_manager, client, other_client, report_at):
+    calls, reachable = [], {"db1", "db3"}
+
+    def reconnect(old, new):
+        calls.append((old["db"], new["db"]))
+        if old["db"] != new["db"] and new["db"] not in reachable:
+            raise ConnectionError(new["db"])
+
+    def change(**values):
+        calls.clear()
+        return report_at(other_client.config_source("app").save(values))["state"], calls
+
+    settings = make_manager({"db": "db1", "banner": ""}, source=client.config_source("app"), report=True)
+    settings.start_watch()
+    settings.on_change(reconnect)
+    assert change(db="db2") == ("failed", [("db1", "db2")])
+    assert change(db="db2", banner="a") == ("failed", [("db2", "db2"), ("db1", "db2")])
+    reachable.add("db2")
+    assert change(db="db2", banner="b") == ("applied", [("db2", "db2"), ("db1", "db2")])
+    # A rollback and a correction leave nothing of the failed change.
+    for repaired in ["db2", "db3"]:
+        assert change(db="db4", banner="b") == ("failed", [("db2", "db4")])
+        assert change(db=repaired, banner="b") == ("applied", [("db4", repaired)])

@@ -271,6 +271,47 @@ static void another_spelling_of_a_number_is_a_change()
     CHECK(versions.nth(0) == "1.10");
 }
 
+static void a_handler_that_has_thrown_gets_that_change_again()
+{
+    const Directory directory;
+    const auto manager = etcd::ConfigManager::create(settings_of(directory));
+    Recorder<std::string> old_settings;
+    Recorder<etcd::Error> problems;
+    const auto errors = manager.on_error([&](const etcd::Error &problem) { problems.add(problem); });
+    const auto changes = manager.on_change([&](std::string_view old, std::string_view now) {
+        old_settings.add(std::string(old));
+        if (now == R"({"host":"b","port":80})")
+            throw std::runtime_error("cannot connect");
+    });
+    manager.set("host", "b");
+    problems.nth(0);
+    manager.set("port", 81);
+    CHECK(old_settings.nth(1) == R"({"host":"b","port":80})");
+    CHECK(old_settings.nth(2) == R"({"host":"a","port":80})");
+}
+
+struct Switches {
+    std::optional<bool> verify = true;
+    int port = 80;
+    GOCORE_ETCD_FIELDS(verify, port)
+};
+
+static void a_struct_decides_where_null_is_allowed()
+{
+    const Directory directory;
+    etcd::ConfigManagerSettings settings;
+    settings.name = "app";
+    settings.path = directory.path();
+    const auto manager = etcd::TypedConfigManager<Switches>::create(settings);
+    directory.write("verify: null");
+    manager.read();
+    CHECK(!manager.get()->verify);
+    directory.write("port:");
+    etcd::Error error;
+    CHECK(!manager.read(error));
+    CHECK(std::string_view(error.what()).find("(write a value, or remove the key)") != std::string_view::npos);
+}
+
 static void an_override_for_a_string_stays_as_it_was_written()
 {
     etcd::ConfigManagerSettings settings;
@@ -392,6 +433,8 @@ int main(int argc, char **argv)
     one_value_is_set_repaired_and_removed();
     an_update_fails_if_its_function_throws();
     another_spelling_of_a_number_is_a_change();
+    a_handler_that_has_thrown_gets_that_change_again();
+    a_struct_decides_where_null_is_allowed();
     an_override_for_a_string_stays_as_it_was_written();
     test_async_calls();
     destroyed_while_it_validates();

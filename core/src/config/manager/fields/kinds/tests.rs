@@ -2,7 +2,7 @@ use super::*;
 use crate::config::Document;
 
 const DEFAULTS: &str = "{port: 80, ratio: 0.5, name: a, debug: false, any: null, tls: {cert: a}, hosts: [{zip: a}], \
-                        ports: [80], rules: [{equals: 404}]}";
+                        ports: [80], rules: [{equals: 404, open: true, or: [{open: true}]}]}";
 
 /// The values of `yaml` after their conversion to the kinds (types) of `DEFAULTS`, and their mismatches.
 fn converted(yaml: &str, strict: bool) -> (Map, Mismatches) {
@@ -10,7 +10,8 @@ fn converted(yaml: &str, strict: bool) -> (Map, Mismatches) {
     let mut document = (*Document::from_yaml(yaml).unwrap().raw()).clone();
     document.stringify_where_default_is_string(defaults.nested(), &KeyIndex::new());
     convert_to_default_kinds(&mut document, defaults.nested(), strict, &KeyIndex::new());
-    (document.to_plain_map(), Mismatches::of(&document, defaults.nested(), strict))
+    let check = if strict { Check::Strict } else { Check::Kinds };
+    (document.to_plain_map(), Mismatches::of(&document, defaults.nested(), check))
 }
 
 #[track_caller]
@@ -85,6 +86,34 @@ fn only_strict_gives_the_maps_in_a_list_the_kinds_of_other_items() {
     assert_accepted("rules: [{equals: '81'}]", true, "rules: [{equals: 81}]");
     let refused = converted("hosts: [{zip: a}, {zip: {a: 1}}]", true).1.refused;
     assert_eq!(refused, ["hosts[1].zip: expected a string, found a map"]);
+}
+
+#[test]
+fn in_the_maps_of_a_list_only_true_and_false_in_quotes_are_converted() {
+    assert_accepted(
+        "rules: [{open: 'false'}, {open: 'True', or: [{open: 'FALSE'}]}]",
+        false,
+        "rules: [{open: false}, {open: true, or: [{open: false}]}]",
+    );
+    for value in ["'no'", "'0'", "1", "auto", "null", "{days: 2}"] {
+        let yaml = format!("rules: [{{open: {value}, equals: 'false', other: 'true'}}, {{equals: 80a}}]");
+        assert_accepted(&yaml, false, &yaml);
+    }
+}
+
+#[test]
+fn null_is_not_recommended_where_it_may_be_refused() {
+    let [defaults, blanks] =
+        ["{port: 80, verify: true}", "{port: , verify: }"].map(|it| Document::from_yaml(it).unwrap());
+    let advice = |check| -> Vec<_> {
+        Mismatches::of(&blanks.raw(), defaults.nested(), check)
+            .refused
+            .iter()
+            .map(|it| it.contains("or null"))
+            .collect()
+    };
+    assert_eq!(advice(Check::Kinds), [true, false]);
+    assert_eq!(advice(Check::KindsBeforeSchema), [false, false]);
 }
 
 #[test]
