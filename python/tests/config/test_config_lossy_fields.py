@@ -193,3 +193,17 @@ def test_a_change_of_an_excluded_field_calls_the_handlers(make_manager, config_d
     settings.set("port", 1)
     tokens = [(each.peers or [each.login])[0].token for each in next_change()]
     assert tokens == ["first", "second"]
+
+
+@pytest.mark.parametrize(("path", "text"), [(("auth", "token"), "auth: {token: %s}"), (("tokens", -1), "tokens: [%s]")])
+def test_a_handler_gets_the_change_of_an_excluded_field_with_an_alias_path(make_manager, config_dir, path, text):
+    class Shop(pydantic.BaseModel):
+        token: str = pydantic.Field("", exclude=True, validation_alias=pydantic.AliasPath(*path))
+
+    config_dir.write(text % "old")
+    settings = make_manager(Shop)
+    settings.read()
+    next_call = record_calls(settings.on_change)
+    config_dir.write(text % "new")
+    settings.read()
+    assert [each.token for each in next_call()] == ["old", "new"]

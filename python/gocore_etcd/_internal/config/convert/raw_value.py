@@ -117,7 +117,7 @@ def value_at(values: Any, path: KeyPath) -> Any:
         if isinstance(values, dict):
             values = values.get(part, MISSING)
         else:
-            values = values[part] if isinstance(values, list) and part in range(len(values)) else MISSING
+            values = values[part] if isinstance(values, list) and part in range(-len(values), len(values)) else MISSING
     return values
 
 
