@@ -11,8 +11,9 @@ use gocore_etcd_core::{Document, EtcdSource};
 use tempfile::TempPath;
 use tokio::process::Command;
 
+use super::set::check_that_no_instance_keeps_values;
 use super::suggestion::Suggestions;
-use super::{check_that_no_instance_keeps_values, file, load, warn_of_deleted_key};
+use super::{file, load, warn_of_deleted_key};
 use crate::failure::{self, CliResult, Failure, print_message};
 use crate::signals::{Signals, set_command_running, terminated_by};
 
