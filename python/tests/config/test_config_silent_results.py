@@ -1,0 +1,166 @@
+"""Writes, nulls and results of validators that would otherwise do something else than the program means."""
+
+import threading
+from contextlib import suppress
+from urllib.parse import urlparse
+
+import pytest
+
+from gocore_etcd import DeadlineExceededError, FileSource, InvalidArgumentError, MalformedError, ReadOnlyError, config
+from support.app_settings import Settings
+from support.async_adapter import each_api
+
+SWITCHES = {"tls": {"verify": True}, "debug": False, "color": None, "timeout": 30}
+
+
+def test_null_for_a_default_of_true_is_refused_in_a_file(make_manager, config_dir):
+    config_dir.write("tls: {verify: null}")
+    with pytest.raises(MalformedError, match=r"tls\.verify: expected a boolean, found null"):
+        make_manager(SWITCHES).read()
+    assert make_manager(SWITCHES, overrides={"tls": {"verify": False}}).read()["tls"] == {"verify": False}
+    assert make_manager(SWITCHES).set("tls.verify", False)["tls"] == {"verify": False}
+    config_dir.write("{tls: null, debug: null, color: null, timeout: null}")
+    assert make_manager(SWITCHES).read() == dict.fromkeys(SWITCHES)
+
+
+def test_null_for_a_default_of_true_is_never_written(make_manager, source):
+    source.save({"timeout": 1})
+    settings = make_manager(SWITCHES, source=source)
+    for write in [
+        lambda: settings.set("tls.verify", None),
+        lambda: settings.set("tls", {"verify": None}),
+        lambda: settings.update(lambda newest: newest["tls"].update(verify=None)),
+    ]:
+        with pytest.raises(InvalidArgumentError, match=r"tls\.verify: expected a boolean"):
+            write()
+    assert source.load().nested() == {"timeout": 1}
+
+
+def test_a_null_that_is_in_etcd_is_read_and_blocks_no_write(make_manager, client, config_dir):
+    source = client.config_source("app")
+    source.save({"tls": {"verify": None}})
+    config_dir.write("tls: {verify: true}")
+    for settings in [make_manager(SWITCHES, source=source), make_manager(SWITCHES, overlays=[source])]:
+        assert settings.read()["tls"] == {"verify": None}
+        settings.set("timeout", 1)
+        assert settings.update(lambda newest: newest.update(debug=True))["tls"] == {"verify": None}
+
+
+def test_false_in_quotes_is_false_in_an_item_of_a_list(make_manager):
+    settings = make_manager({"users": [{"name": "ann", "admin": True, "pin": 1}]})
+    settings.set("users.0.pin", "0123")
+    assert settings.set("users.0.admin", "false") == {"users": [{"name": "ann", "admin": False, "pin": "0123"}]}
+
+
+@each_api
+def test_an_update_removes_an_undeclared_value_only_on_purpose(make_manager, config_dir):
+    config_dir.write("legacy: 1\nolder: 2\nlimits: {ann: 5, bob: 7}\n")
+    settings = make_manager({"port": 80, "limits": {"default": 1}})
+    with pytest.raises(InvalidArgumentError, match="legacy"):
+        settings.update(lambda newest: {"port": 81, "limits": newest["limits"]})
+
+    def pop_and_copy(newest):
+        del newest["legacy"]
+        return {**newest, "port": 81}
+
+    settings.update(pop_and_copy)
+    settings.update(lambda newest: {**newest, "limits": {"default": 1, "bob": 7}})
+    settings.update(lambda newest: newest.__delitem__("older"))
+    assert FileSource(config_dir.path, "app").load().nested() == {"port": 81, "limits": {"bob": 7}}
+
+
+def test_a_program_without_defaults_may_return_a_smaller_dict(config_dir):
+    config_dir.write("{a: 1, b: 2}")
+    assert config.Manager("app", {}, path=config_dir.path).update(lambda _: {"a": 3}) == {"a": 3}
+
+
+VALUES = {"banner": " Big sale ", "hosts": "a,b", "groups": {"night shift": "x"}}
+
+
+@pytest.mark.parametrize(
+    "verdict",
+    [
+        ("hosts", "hush is unknown"),
+        {"hosts": ["hush is unknown"]},
+        {"groups": {"a": "hush is unknown"}},
+        {"hush is unknown"},
+        frozenset({"hush is unknown"}),
+        (ValueError(),),
+        {"hosts": KeyError("a")},
+    ],
+)
+def test_a_validator_that_returns_its_problems_refuses_and_is_not_quoted(make_manager, verdict):
+    with pytest.raises(MalformedError, match=f"returned a {type(verdict).__name__} of problems") as caught:
+        make_manager(VALUES, validate=lambda _: verdict).read()
+    assert "hush" not in str(caught.value)
+
+
+@pytest.mark.parametrize(
+    "validate",
+    [
+        dict,
+        lambda it: {**it, "port": 80},
+        lambda it: {**it, "greeting": "a default of the schema"},
+        lambda it: {"banner": it["banner"].strip().upper(), "hosts": it["hosts"].split(",")},
+        lambda it: set(it["groups"]),
+        lambda it: tuple(it["hosts"].split(",")),
+        lambda _: urlparse("http://a.test/a b"),
+        lambda _: (True, "all is fine"),
+        lambda _: {},
+        lambda _: (),
+    ],
+)
+def test_a_validator_that_returns_converted_settings_or_no_problem_accepts(make_manager, validate):
+    assert make_manager(VALUES, validate=validate).read() == VALUES
+
+
+def test_a_write_beside_an_overlay_in_etcd_needs_a_named_file(client, config_dir, monkeypatch):
+    monkeypatch.chdir(config_dir.path)
+    overlays = [client.config_source("app")]
+    unnamed = config.Manager("app", {"port": 1}, overlays=overlays)
+    for write in [lambda: unnamed.set("port", 2), lambda: unnamed.update(lambda it: it.update(port=2))]:
+        with pytest.raises(ReadOnlyError, match=r"`source`.*`path`"):
+            write()
+    assert not config_dir.file.exists()
+    for port, options in enumerate([{"save_defaults": True}, {"path": "."}]):
+        config.Manager("app", {"port": 1}, overlays=overlays, **options).set("port", port)
+        assert unnamed.read() == {"port": port}
+
+
+def test_an_unnamed_file_is_written_unless_it_has_no_field_of_the_type(config_dir, monkeypatch):
+    monkeypatch.chdir(config_dir.path)
+    assert config.Manager("app", Settings).set("ratio", 2).ratio == 2
+    config_dir.write("kind: Deployment\n")
+    typed = config.Manager("app", Settings)
+    assert typed.read() == Settings()
+    with pytest.raises(ReadOnlyError, match="none of this program's settings"):
+        typed.set("ratio", 2)
+    assert config_dir.file.read_text() == "kind: Deployment\n"
+    # Without a type, any name may be the program's.
+    config.Manager("app", {"ratio": 1}).set("ratio", 2)
+    assert typed.set("max_size", 3) == Settings(max_size=3, ratio=2)
+
+
+def test_a_set_with_a_short_timeout_does_not_spend_it_behind_a_slow_update(make_manager):
+    began, may_end = threading.Event(), threading.Event()
+
+    def slow(newest):
+        began.set()
+        may_end.wait(60)
+        newest["a"] = 2
+
+    settings = make_manager({"a": 1, "b": 1})
+    outcomes = []
+    # Waiting for the whole turn fails each try.
+    for _ in range(5):
+        began.clear()
+        may_end.clear()
+        (update := threading.Thread(target=settings.update, args=[slow])).start()
+        began.wait(60)
+        with suppress(DeadlineExceededError):
+            outcomes.append(settings.set("b", 2, timeout=0.3))
+        may_end.set()
+        update.join()
+        if outcomes:
+            break
+    assert settings.read() == {"a": 2, "b": 2}
