@@ -3,7 +3,7 @@
 //! To record is to add a version to the history, with a copy of the configuration's values.
 
 use gocore_etcd_core::config::engine::{Editor, RecordResult, Saved};
-use gocore_etcd_core::config::{EtcdSource, RollbackTarget};
+use gocore_etcd_core::config::{EtcdSource, RollbackTarget, Source};
 use serde::Serialize;
 
 use super::secrets::{SecretFlags, masked_action, masked_message};
@@ -69,6 +69,9 @@ pub(super) async fn list(source: &EtcdSource, flags: SecretFlags, output: Output
         print_message(
             "the stored configuration differs from the newest version: it has changes that are not recorded yet",
         );
+    }
+    if versions.is_empty() && !output.json {
+        print_message(&format!("no versions of {} are recorded", Source::name(source)));
     }
     let versions = versions.into_iter().map(|it| Version {
         version: it.version,

@@ -63,7 +63,7 @@ impl Serialize for State {
 /// One manager of a running program, and what it has done with a document.
 #[derive(Serialize)]
 pub(super) struct Instance {
-    id: String,
+    pub(super) id: String,
     pub(super) host: String,
     pub(super) program: String,
     pub(super) pid: u32,

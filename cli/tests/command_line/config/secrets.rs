@@ -70,13 +70,16 @@ async fn a_pipe_gets_the_paths_of_changed_values_and_a_terminal_their_values() {
     {
         assert!(out.contains(line), "{line}: {out}");
     }
-    assert!(!["483920", "775511", "112233", "true", "false"].iter().any(|value| out.contains(value)), "{out}");
+    assert!(!["483920", "775511", "112233"].iter().any(|value| out.contains(value)), "{out}");
+    assert!(out.contains("-\"on\": true\n") && out.contains("+\"on\": false\n"), "{out}");
     assert!(shell.config(&["diff", "app", path, "--show-values"], 1).await.out.contains("+pin: 775511"));
 
-    let (screen, terminal) = open_terminal();
-    let mut diff = shell.command(&["config", "diff", "app", path]).stdout(terminal).spawn().unwrap();
-    assert!(!shown_until(&screen, "hush6").await.contains("s3cret"));
-    assert_eq!(diff.wait().await.unwrap().code(), Some(1));
+    for (ci, last, hidden) in [("", "hush6", "s3cret"), ("False", "hush6", "s3cret"), ("true", "# hosts[1]", "hush")] {
+        let (screen, terminal) = open_terminal();
+        let mut diff = shell.command(&["config", "diff", "app", path]).env("CI", ci).stdout(terminal).spawn().unwrap();
+        assert!(!shown_until(&screen, last).await.contains(hidden), "{ci}");
+        assert_eq!(diff.wait().await.unwrap().code(), Some(1));
+    }
 }
 
 #[tokio::test]
@@ -84,11 +87,12 @@ async fn the_history_masks_names_in_a_map_of_secrets_and_messages_with_a_passwor
     let shell = Shell::open().await;
     shell.config(&["set", "app", "tokens.hush", "alice", "-m", "for https://u:hush@host"], 0).await;
     shell.config(&["set", "app", "db.password", "hush", "-m", "ticket=7"], 0).await;
+    shell.config(&["set", "app", "a.b=1", "tokens.hush=bob", "c=2"], 0).await;
     for flags in [&[][..], &["--json"]] {
         let out = shell.config(&[&["history", "app"], flags].concat(), 0).await.out;
         assert!(!out.contains("hush") && out.contains("set db.password") && out.contains("ticket=7"), "{out}");
     }
-    assert_eq!(shell.config(&["history", "app", "--show-secrets"], 0).await.out.matches("hush").count(), 2);
+    assert_eq!(shell.config(&["history", "app", "--show-secrets"], 0).await.out.matches("hush").count(), 3);
 }
 
 #[tokio::test]
