@@ -4,8 +4,8 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
 use futures_util::future::{BoxFuture, FutureExt, join_all};
-use gocore_etcd_core::config::engine::{Engine, Setup};
-use gocore_etcd_core::config::{Document, Manager, Source};
+use gocore_etcd_core::config::engine::{Assignment, Engine, Setup, Step};
+use gocore_etcd_core::config::{Document, EtcdSource, Manager, Source};
 use gocore_etcd_core::{Error, ErrorKind, Result};
 use gocore_etcd_tests::Server;
 use gocore_etcd_tests::fixtures::{WAIT_TIMEOUT, client_of, without_timers};
@@ -146,4 +146,43 @@ async fn a_write_goes_on_while_the_validator_of_an_earlier_one_waits_for_it() {
         .await
         .expect("in time")
         .expect("a candidate");
+}
+
+/// Counts the saves of a source.
+struct Counted(EtcdSource, Arc<AtomicUsize>);
+
+impl Source for Counted {
+    fn name(&self) -> &str {
+        self.0.name()
+    }
+
+    fn load(&self) -> BoxFuture<'_, Result<Document>> {
+        self.0.load().boxed()
+    }
+
+    fn save_if<'a>(&'a self, document: &'a Document, revision: i64) -> BoxFuture<'a, Result<i64>> {
+        self.1.fetch_add(1, Ordering::Relaxed);
+        self.0.save_if(document, revision).boxed()
+    }
+}
+
+#[tokio::test]
+async fn writes_that_an_overdue_turn_has_released_send_no_outdated_save() {
+    let server = Server::plain().await;
+    let source = client_of(&server).await.config_source("app").expect("a source");
+    source.save(&Document::from_yaml("n0: 0").expect("YAML")).await.expect("save");
+    let saves = Arc::new(AtomicUsize::new(0));
+    let source = Some(Arc::new(Counted(source, Arc::clone(&saves))) as _);
+    let engine = Engine::new(Setup { name: "app".into(), source, ..Setup::default() }, ()).expect("valid");
+    let _never_ends = engine.update(/* waits_for_turn */ true).await.expect("a candidate");
+    let set = async |n| {
+        let assignment = Assignment::new(&format!("n{n}"), Some(&1.into()), "");
+        let mut step = engine.assign(assignment, /* waits_for_turn */ true).await.expect("a candidate");
+        while let Step::Validate(candidate) = step {
+            let document = candidate.document().clone();
+            step = engine.accept(*candidate, document, ()).await.expect("the next step");
+        }
+    };
+    join_all((0..20).map(set)).await;
+    assert_eq!(saves.load(Ordering::Relaxed), 20);
 }

@@ -56,9 +56,10 @@ async fn a_write_with_a_short_timeout_waits_for_a_third_of_it_for_each_turn() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn writes_that_a_pause_has_released_take_turns_again_after_a_conflict() {
+async fn writes_that_an_overdue_turn_has_released_take_turns_again_after_a_conflict() {
     let (turns, called) = (Turns::default(), Instant::now());
     let (pause, duration) = (TURN_TIMEOUT * 2, TURN_TIMEOUT / 10);
+    let _never_ends = turns.take().await;
     let write = async |at: u32| {
         let turn = turns.take().await;
         tokio::time::sleep_until(called + pause + Duration::from_millis(at.into())).await;
