@@ -16,7 +16,7 @@ from pydantic import BaseModel, BeforeValidator, SecretBytes
         ({}, b"YWJj", "YWJj"),
         ({"ser_json_bytes": "base64"}, b"YWJj", "YWJj"),
         ({"ser_json_bytes": "base64", "val_json_bytes": "base64"}, b"YWJj", "WVdKag=="),
-        ({"val_json_bytes": "base64"}, b"\xff\xfe", "__4="),
+        ({"ser_json_bytes": "base64", "val_json_bytes": "base64"}, b"\xff\xfe", "__4="),
         ({"val_json_bytes": "hex"}, b"\x01\x23", "0123"),
     ],
 )

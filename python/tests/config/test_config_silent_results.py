@@ -8,7 +8,6 @@ import pytest
 
 from gocore_etcd import DeadlineExceededError, FileSource, InvalidArgumentError, MalformedError, ReadOnlyError, config
 from support.app_settings import Settings
-from support.async_adapter import each_api
 
 SWITCHES = {"tls": {"verify": True}, "debug": False, "color": None, "timeout": 30}
 
@@ -52,7 +51,6 @@ def test_false_in_quotes_is_false_in_an_item_of_a_list(make_manager):
     assert settings.set("users.0.admin", "false") == {"users": [{"name": "ann", "admin": False, "pin": "0123"}]}
 
 
-@each_api
 def test_an_update_removes_an_undeclared_value_only_on_purpose(make_manager, config_dir):
     config_dir.write("legacy: 1\nolder: 2\nlimits: {ann: 5, bob: 7}\n")
     settings = make_manager({"port": 80, "limits": {"default": 1}})

@@ -34,7 +34,7 @@ def encode_bytes(value: bytes, cls: Any, path: KeyPath) -> str:
         return str(to_jsonable_python(value, bytes_mode=notation))
     with suppress(UnicodeDecodeError):
         return value.decode()
-    advice = 'set val_json_bytes="base64" or "hex" in the model_config, or give the field a serializer'
+    advice = 'set val_json_bytes and ser_json_bytes to "base64" or "hex", or give the field a serializer'
     raise TypeError(f"{'.'.join(map(str, path))}: a configuration cannot hold bytes that are not UTF-8: {advice}")
 
 
