@@ -134,7 +134,8 @@ async fn a_byte_order_mark_names_the_encoding_of_a_value() {
 async fn unset_names_the_outermost_map_that_it_has_emptied_with_the_command_that_removes_it() {
     let shell = Shell::open().await;
     for path in ["limits.default", "limits.r&d.eu.a", "limits.r&d.eu.b", "port"] {
-        shell.config(&["set", "shop", path, "1"], 0).await;
+        // So nothing shows that `set` has created the maps.
+        shell.config(&["set", "shop", path, "1", "--no-history"], 0).await;
     }
     for path in ["port", "limits.r&d.eu.a"] {
         assert_eq!(shell.config(&["unset", "shop", path], 0).await.err, "");
