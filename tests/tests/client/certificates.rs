@@ -8,8 +8,8 @@ use gocore_etcd_core::{Client, ClientConfig, TlsConfig};
 use gocore_etcd_tests::fixtures::WAIT_TIMEOUT;
 use gocore_etcd_tests::{Pki, Proxy, Server, ServerOptions, eventually, needs};
 use rcgen::{
-    BasicConstraints, CertificateParams, CertifiedIssuer, DnType, ExtendedKeyUsagePurpose, IsCa, KeyPair,
-    KeyUsagePurpose,
+    BasicConstraints, CertificateParams, CertifiedIssuer, CustomExtension, DistinguishedName, DnType,
+    ExtendedKeyUsagePurpose, GeneralSubtree, IsCa, KeyPair, KeyUsagePurpose, NameConstraints,
 };
 
 type Certificate = CertifiedIssuer<'static, KeyPair>;
@@ -65,6 +65,25 @@ fn without_cert_sign(params: &mut CertificateParams) {
     params.key_usages = vec![KeyUsagePurpose::DigitalSignature];
 }
 
+fn for_any_usage(params: &mut CertificateParams) {
+    without_cert_sign(params);
+    params.extended_key_usages = vec![ExtendedKeyUsagePurpose::Any];
+}
+
+fn constraining_directory_names(params: &mut CertificateParams) {
+    let mut name = DistinguishedName::new();
+    name.push(DnType::OrganizationName, "Other");
+    let excluded_subtrees = vec![GeneralSubtree::DirectoryName(name)];
+    params.name_constraints = Some(NameConstraints { permitted_subtrees: Vec::new(), excluded_subtrees });
+}
+
+fn with_critical_policies(params: &mut CertificateParams) {
+    const ANY_POLICY: [u8; 10] = [0x30, 8, 0x30, 6, 6, 4, 0x55, 29, 32, 0];
+    let mut policies = CustomExtension::from_oid_content(&[2, 5, 29, 32], ANY_POLICY.into());
+    policies.set_criticality(true);
+    params.custom_extensions.push(policies);
+}
+
 /// A root without extensions, which has version 1 before OpenSSL 3.2, and a server below it.
 fn by_openssl(root_key: &str, hash: &str) -> Setup {
     let folder = tempfile::tempdir().expect("a folder");
@@ -103,6 +122,10 @@ fn table() -> Vec<(&'static str, Setup, Verdict)> {
         ("expired", signed(expired), Err("expired")),
         ("for another name", signed(misnamed), Err("other names")),
         ("for clients only", signed(for_clients), Err("extended key usage")),
+        ("for any usage", signed(for_any_usage), Err("again with serverAuth")),
+        ("with a constraint on directory names", through(CA, &root, constraining_directory_names), Err("directory")),
+        ("with critical policies", through(CA, &root, with_critical_policies), Err("not marked as critical")),
+        ("signed with SHA-1", by_openssl("rsa:2048", "sha1"), Err("again with SHA-256")),
         ("of another root", setup(&[&member], &[&make(CA, None, valid)]), Err("comes from none of")),
         ("with an intermediate", through(CA, &root, valid), ACCEPTED),
         ("with an expired intermediate", through(CA, &root, expired), Err("expired")),
@@ -193,6 +216,18 @@ async fn a_wildcard_before_a_single_label_is_refused_with_the_reason() {
         let error = connect(name).await.expect_err(name);
         assert!(error.to_string().contains(why), "{name}: {error}");
     }
+}
+
+/// aws-lc-rs accepts this, so it is not in the table.
+#[tokio::test]
+async fn a_signature_with_sha_512_on_p_384_is_refused_with_the_reason() {
+    needs!(Command(&["openssl", "version"]));
+    let (pki, Setup { chain, key, ca }) = (Pki::new(), by_openssl("ec -pkeyopt ec_paramgen_curve:P-384", "sha512"));
+    fs::write(&pki.server.cert_file, chain).and(fs::write(&pki.server.key_file, key)).expect("written");
+    let server = Server::start(ServerOptions::new().tls(&pki)).await;
+    let config = ClientConfig::new([server.endpoint()]).tls(TlsConfig::new().ca(ca.as_bytes()));
+    let error = Client::connect(config).await.expect_err("refused").to_string();
+    assert!(error.contains("ECDSA and SHA-512") && !error.contains("signature_algorithm_id"), "{error}");
 }
 
 #[tokio::test]
