@@ -246,3 +246,37 @@ proptest! {
         }
     }
 }
+
+/// A lease with a TTL of 30 s that was renewed at the returned time, and whose streams have failed for 20 s since.
+fn in_an_outage() -> (Renewals, SuspendAwareInstant) {
+    let start = SuspendAwareInstant::now();
+    let mut renewals = Renewals::default();
+    renewals.add(lease(1, 30, start));
+    for _ in 0..3 {
+        renewals.stream_ended(false);
+    }
+    assert!(renewals.take_expired(start.plus(20 * SECOND)).is_empty());
+    assert_eq!(renewals.next_to_send(start.plus(20 * SECOND)), Some(1));
+    (renewals, start)
+}
+
+#[test]
+fn a_stream_on_trial_has_the_shortest_timeout() {
+    let (mut renewals, start) = in_an_outage();
+    let soon = start.plus(20 * SECOND + MIN_RENEWAL_TIMEOUT);
+    assert!(!renewals.is_silent(soon));
+    renewals.set_on_trial(true);
+    assert!(renewals.is_silent(soon));
+}
+
+#[test]
+fn timeouts_and_pauses_are_short_after_the_longest_outage_that_a_lease_must_survive() {
+    let (mut renewals, start) = in_an_outage();
+    let at = |millis| start.plus(Duration::from_millis(millis));
+    assert!(!renewals.is_silent(at(25_300)) && renewals.is_silent(at(25_500)));
+    renewals.stream_ended(false);
+    assert_eq!(renewals.limit_pause(SECOND, at(22_000)), SECOND);
+    assert_eq!(renewals.limit_pause(SECOND, at(25_500)), Duration::from_millis(300));
+    renewals.next_to_send(at(26_000));
+    assert!(!renewals.is_silent(at(26_900)) && renewals.is_silent(at(27_000)));
+}
