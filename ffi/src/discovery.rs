@@ -180,7 +180,7 @@ pub type gocore_etcd_service_callback =
 /// The watch continues after gocore_etcd_client_free, until the subscription is cancelled or freed.
 /// gocore_etcd_client_close ends it, and no callback begins after that. `user_free` runs when the watch has ended.
 ///
-/// Cost: one request for every 1,000 entries, and one message for each change. The first watch of a client opens a
+/// Cost: one request for up to 1,000 entries, and one message for each change. The first watch of a client opens a
 /// stream, which the others share.
 ///
 /// Ownership: the caller frees `*subscription` (which ends it) and `*err`; `user_data` is freed by `user_free`.

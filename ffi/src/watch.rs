@@ -54,7 +54,7 @@ pub type gocore_etcd_kv_watch_callback =
 /// The watch continues after gocore_etcd_client_free, until the subscription is cancelled or freed.
 /// gocore_etcd_client_close ends it, and no callback begins after that. `user_free` runs when the watch has ended.
 ///
-/// Cost: a snapshot is at most one request for every 1,000 keys. The first watch of a client opens a stream, which the
+/// Cost: a snapshot is one request for up to 1,000 keys. The first watch of a client opens a stream, which the
 /// others share. Changes cost no request.
 ///
 /// Ownership: the caller frees `*subscription` (which ends it) and `*err`; `user_data` is freed by `user_free`.

@@ -28,7 +28,7 @@ const MAX_REQUESTS: usize = 64;
 pub struct Reports<'a>(pub &'a EtcdSource);
 
 impl Reports<'_> {
-    /// All reports that have not ended, sorted by id. One request per 1,000.
+    /// All reports that have not ended, sorted by id. One request for up to 1,000.
     ///
     /// # Errors
     /// Those of a read. PermissionDenied names the permission.

@@ -2,12 +2,16 @@ use super::*;
 
 const TIMEOUT: Duration = Duration::from_secs(8);
 
+fn page(keys: u32, bytes: usize) -> Vec<KeyValue> {
+    let kv =
+        KeyValue { key: Vec::new(), value: vec![0; bytes], create_revision: 1, mod_revision: 1, version: 1, lease: 0 };
+    vec![kv; keys as usize]
+}
+
 /// The size after a first page whose keys and values have `bytes` each.
 fn after_first_page(bytes: usize, took: Duration) -> PageSize {
     let mut size = PageSize::new(TIMEOUT);
-    let kv =
-        KeyValue { key: Vec::new(), value: vec![0; bytes], create_revision: 1, mod_revision: 1, version: 1, lease: 0 };
-    size.record_page(&vec![kv; 1000], took);
+    size.record_page(&page(1000, bytes), took);
     size
 }
 
@@ -17,6 +21,25 @@ fn a_page_is_limited_by_its_growth_its_bytes_and_its_time() {
     assert_eq!(after_first_page(1024, Duration::from_millis(5)).limit(), 8192);
     assert_eq!(after_first_page(100, Duration::from_millis(250)).limit(), 4000);
     assert_eq!(after_first_page(100, TIMEOUT).limit(), MIN_KEYS);
+}
+
+#[test]
+fn pages_of_large_values_have_fewer_keys_but_at_least_a_mebibyte() {
+    assert_eq!(after_first_page(16 << 10, Duration::ZERO).limit(), 512);
+    assert_eq!(after_first_page(16 << 10, 100 * TIMEOUT).limit(), 64);
+}
+
+#[test]
+fn pages_of_mixed_values_double_up_to_4000_keys_or_a_sixteenth_of_the_range() {
+    for (count, expected) in [(20_000, [2000, 4000, 4000, 4000]), (160_000, [2000, 4000, 8000, 10_000])] {
+        let mut size = PageSize::new(TIMEOUT);
+        size.expect_mixed_values(count);
+        let limits = [(); 4].map(|()| {
+            size.record_page(&page(size.limit(), 10), Duration::ZERO);
+            size.limit()
+        });
+        assert_eq!(limits, expected);
+    }
 }
 
 #[test]
