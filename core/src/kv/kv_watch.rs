@@ -235,13 +235,13 @@ impl Kv {
     /// `docs/guarantees.md`.
     ///
     /// A client usually notices such a restore too: after a lost connection, it checks that etcd still has the newest
-    /// put that any of its watches has seen. It can overlook a restore that has undone none of these puts, for example
-    /// only deletes. It can also do so if etcd has compacted that put's revision by then, or behind etcd's gRPC proxy,
-    /// which hides the outage.
+    /// put that any of its watches has seen, and the newest delete after that. It can overlook a restore that has undone
+    /// neither, for example only a delete from before the watch began. It can also do so if etcd has compacted their
+    /// revisions by then, or behind etcd's gRPC proxy, which hides the outage.
     ///
-    /// The first watch of a client opens a stream, which later watches share. A snapshot is at most one request per
-    /// 1,000 keys. Resuming at a member that lags, or after a refusal, is one request. A lost stream costs the client
-    /// one read, which shows whether etcd was restored.
+    /// The first watch of a client opens a stream, which later watches share. A snapshot is one request for each
+    /// page; the first has 1,000 keys. Resuming at a member that lags, or after a refusal, is one request. A lost stream
+    /// costs the client up to two reads, which show whether etcd was restored.
     ///
     /// Through etcd's gRPC proxy, the watch asks for a slightly larger range, so that the proxy does not merge it with
     /// other watches and skip changes. If the range has no end, or the user may read no key after it, the watch asks for a

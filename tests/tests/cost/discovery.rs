@@ -1,6 +1,6 @@
 //! The costs of discovery, as the documentation states them. `cost_of` returns (requests, Raft proposals).
 
-use gocore_etcd_core::{Op, Txn};
+use gocore_etcd_core::{Op, Range, Txn};
 use gocore_etcd_tests::eventually;
 use gocore_etcd_tests::fixtures::WAIT_TIMEOUT;
 
@@ -25,7 +25,7 @@ async fn discover_and_services_cost_one_request_and_no_proposal() {
 }
 
 #[tokio::test]
-async fn discovering_ten_thousand_instances_costs_two_requests() {
+async fn ten_thousand_instances_cost_two_requests_but_as_keys_of_the_program_four() {
     let server = MeteredServer::start().await;
     let client = warm_client(&server).await;
     for first in (0..10_000).step_by(125) {
@@ -34,12 +34,20 @@ async fn discovering_ten_thousand_instances_costs_two_requests() {
         client.kv().commit((first..first + 125).map(put).fold(Txn::new(), Txn::then)).await.expect("commit");
     }
     let discover = async || assert_eq!(client.discover("a").await.expect("discover").instances.len(), 10_000);
+    let service_view = async || client.service_view("a").expect("view").wait_synced(10_000).await.expect("synced");
+    let key_view =
+        async || client.kv().view(Range::prefix("/go-core/")).expect("view").wait_synced(10_000).await.expect("synced");
     // A busy client opens another connection, and checks it with a read.
-    let mut costs = Vec::new();
+    let mut costs = [u64::MAX; 3];
     for _ in 0..3 {
-        costs.push(cost_of(&server, discover).await);
+        let measured =
+            [server.measure(discover).await, server.measure(service_view).await, server.measure(key_view).await];
+        for (cost, (requests, proposals)) in costs.iter_mut().zip(measured) {
+            assert_eq!(proposals, 0);
+            *cost = requests["Range"].min(*cost);
+        }
     }
-    assert_eq!(costs.iter().min(), Some(&(2, 0)), "{costs:?}");
+    assert_eq!(costs, [2, 2, 4]);
 }
 
 #[tokio::test]

@@ -155,6 +155,49 @@ async fn a_view_notices_a_restore_that_has_undone_the_put_in_a_change_of_another
     eventually(WAIT_TIMEOUT, "the view shows the backup", async || (view.len().ok()? == 1).then_some(())).await;
 }
 
+/// The store is back at its revision and raft term, and has the newest put.
+#[tokio::test]
+async fn a_watch_notices_a_restore_that_has_undone_only_a_delete() {
+    let mut server = Server::plain().await;
+    let proxy = Proxy::start(server.address());
+    let (watching, writing) = (client([proxy.endpoint()]).await, client_of(&server).await);
+    put(&writing, "/w/deleted").await;
+    let backup = server.back_up();
+    server.restart().await;
+    let mut watch = watching.kv().watch(Range::prefix("/w/")).expect("watch");
+    let mut replica = Replica::default();
+    replica.update(next(&mut watch).await);
+    writing.kv().delete("/w/deleted").await.expect("delete");
+    replica.update(next(&mut watch).await);
+    assert!(replica.keys.is_empty());
+
+    proxy.reset_and_refuse_connections();
+    server.restore(backup);
+    server.restart().await;
+    while put(&writing, "/noise").await < replica.revision + 5 {}
+    server.restart().await;
+    proxy.end_fault();
+    replica.apply_until_key_exists(&mut watch, "/w/deleted").await;
+}
+
+#[tokio::test]
+async fn a_delete_does_not_make_a_restart_look_like_a_restore() {
+    let mut server = Server::plain().await;
+    let client = client_of(&server).await;
+    let options = WatchOptions::new().lossless(true).start_revision(put(&client, "/w/k").await + 1);
+    let mut watch = client.kv().watch_with(Range::prefix("/w/"), options).expect("watch");
+    let put_then_delete = Txn::new().then(Op::put("/w/new", "")).then(Op::delete("/w/k"));
+    for txn in [put_then_delete, Txn::new().then(Op::delete("/w/new"))] {
+        client.kv().commit(txn).await.expect("commit");
+        assert!(matches!(next(&mut watch).await, WatchUpdate::Changes { .. }));
+    }
+    server.restart().await;
+    for key in ["/w/k", "/w/new"] {
+        put(&client, key).await;
+        assert!(matches!(next(&mut watch).await, WatchUpdate::Changes { .. }));
+    }
+}
+
 #[tokio::test]
 async fn a_put_that_its_own_transaction_deletes_does_not_make_a_restart_look_like_a_restore() {
     let mut server = Server::plain().await;

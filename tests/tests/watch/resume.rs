@@ -2,7 +2,7 @@
 
 use gocore_etcd_core::{ClientConfig, WatchOptions};
 use gocore_etcd_tests::skip::skip_or_fail_in_ci;
-use gocore_etcd_tests::{Cluster, ClusterOptions, Log, repeat_if_stalled};
+use gocore_etcd_tests::{Cluster, ClusterOptions, Log, needs_etcd, repeat_if_stalled};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
 
@@ -198,4 +198,26 @@ async fn a_watch_that_starts_at_the_compacted_revision_survives_a_reconnection()
     );
     proxy.drop_connections();
     assert_next_changes(&mut watch, &[put(&writing, "/k").await]).await;
+}
+
+/// The missed change takes half a second longer than etcd's confirmation of the watch.
+#[tokio::test]
+async fn a_resumed_view_has_the_age_0_only_when_it_has_the_missed_changes() {
+    needs_etcd!("3.5.13", "reliable answers to progress requests");
+    let server = Server::plain().await;
+    let proxy = Proxy::start(server.address());
+    let (watching, writing) = (client([proxy.endpoint()]).await, client_of(&server).await);
+    let views = ["/changed", "/quiet"].map(|prefix| watching.kv().view(Range::prefix(prefix)).expect("view"));
+    eventually(WAIT_TIMEOUT, "both watch", async || (server.metrics().await.watchers() == 2).then_some(())).await;
+    proxy.reset_and_refuse_connections();
+    let are_behind = async || views.iter().all(|view| !view.age().is_zero()).then_some(());
+    eventually(WAIT_TIMEOUT, "both are behind", are_behind).await;
+    let missed = writing.kv().put("/changed", vec![0; 250_000]).await.expect("put");
+    put(&writing, "/noise").await;
+
+    proxy.throttle(500_000);
+    let [changed, quiet] = &views;
+    let revision_at_age_0 = async || changed.age().is_zero().then(|| changed.revision());
+    assert_eq!(eventually(WAIT_TIMEOUT, "the changed view is current", revision_at_age_0).await, missed);
+    eventually(WAIT_TIMEOUT, "the quiet view is current", async || quiet.age().is_zero().then_some(())).await;
 }

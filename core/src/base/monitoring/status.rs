@@ -30,17 +30,17 @@ pub struct ClientStatus {
     /// locks.
     pub leases: Vec<HoldingStatus>,
     /// What the program watches: keys, services, elections and configurations. `current`, or `behind` while the watch
-    /// is disconnected or has not delivered its first state. See "Failure detection times" in
+    /// is disconnected, is catching up, or has not delivered its first state. See "Failure detection times" in
     /// `docs/monitoring.md`.
     ///
-    /// A resumed watch is `current` while etcd sends the missed changes, which starts within 100 ms. If the process or
-    /// the client's runtime has not run for 6 s, its watches are `behind` until etcd answers, and their age counts from
-    /// when it last ran.
+    /// If the process or the client's runtime has not run for 6 s, its watches are `behind` until etcd answers, and
+    /// their age counts from when it last ran.
     ///
-    /// On a path that loses large packets, a watch reconnects and falls silent again. After the second time, which
-    /// takes about 12 s, it stays `behind` until changes arrive again. Its age counts from the first failure. Behind
-    /// etcd's gRPC proxy, that takes up to about 30 s, the age may count from the second failure, and the watch can
-    /// stay `behind` for 10 s longer.
+    /// etcd before 3.4.31 or 3.5.13 and its gRPC proxy do not show when a watch has caught up. There, a resumed watch
+    /// is `current` while the missed changes arrive. On a path that loses large packets, it falls silent again. After
+    /// the second time, which takes about 12 s, it stays `behind` until changes arrive again, and its age counts from
+    /// the first failure. Behind the proxy, that takes up to about 30 s, the age may count from the second failure, and
+    /// the watch can stay `behind` for 10 s longer.
     pub watches: Vec<HoldingStatus>,
 }
 

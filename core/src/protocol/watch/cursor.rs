@@ -1,6 +1,6 @@
 //! The position of a watch: what it has seen, what a response of the server means, and where to resume. No I/O.
 
-use super::seen_puts::digest_of;
+use super::seen_changes::digest_of;
 use super::{Change, ResyncCause};
 use crate::protocol::kv_client::StoreRevision;
 use crate::transport::ServerFeatures;
@@ -163,6 +163,11 @@ impl Cursor {
     pub(super) fn start_revision(&self) -> Option<i64> {
         let start = (self.quiet_from - i64::from(self.starts_early)).max(1);
         self.known_before_start.is_none().then_some(self.waits_from.unwrap_or(start))
+    }
+
+    /// Whether no change up to `revision` is still to come.
+    pub(super) fn has_seen(&self, revision: i64) -> bool {
+        revision < self.next
     }
 
     /// After [`Step::Deliver`] with changes: the digest of their last put, if that is at their last revision.

@@ -1,8 +1,8 @@
 //! Decides whether the streams of a task keep stalling, as on a path that loses large packets. No I/O.
 //!
-//! There, each new stream confirms its watches, and falls silent at the first large change. So after two such streams
-//! in a row, watches are current only once their stream has caught up: it answers later than the changes that they have
-//! missed. To ask for a progress response instead would delay every reconnection, and etcd's gRPC proxy gives none.
+//! There, each new stream confirms its watches, and falls silent at the first large change. Old versions of etcd and its
+//! gRPC proxy do not show that changes are missing (`stream/catch_up.rs`). So after two such streams in a row, watches
+//! are current only once their stream has caught up: it answers later than the changes that they have missed.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};

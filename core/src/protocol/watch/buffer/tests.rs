@@ -112,6 +112,21 @@ async fn the_watch_of_a_view_pauses_only_if_the_buffer_was_full_before_a_message
     assert!(matches!(buffer.take().await, BufferItem::Events { revision: 4, changes, .. } if changes.len() == 2));
 }
 
+#[tokio::test]
+async fn a_view_that_has_caught_up_is_current_when_it_has_applied_the_missed_changes() {
+    let target = Target::new(Range::key("k"), false, Delivery::Batches, Staleness::new(false), WatchMetrics::default());
+    target.is_stale_until_applied.store(true, Ordering::Relaxed);
+    let buffer = Buffer::new(None, Arc::new(target));
+    assert!(buffer.push(vec![change(0, 1)]).is_continue());
+    buffer.mark_caught_up();
+    buffer.set_disconnected_since(None);
+    assert!(matches!(buffer.take().await, BufferItem::Events { revision: 1, .. }));
+    assert!(!buffer.target.staleness.is_current());
+    assert!(buffer.push(vec![change(0, 2)]).is_continue());
+    assert!(matches!(buffer.take().await, BufferItem::Events { revision: 2, .. }));
+    assert!(buffer.target.staleness.is_current());
+}
+
 proptest! {
     /// However slow the consumer is, it gets the newest state of every key, or a request to read a snapshot.
     #[test]

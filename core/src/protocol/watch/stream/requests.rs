@@ -3,6 +3,7 @@
 use std::collections::VecDeque;
 use std::time::Duration;
 
+use super::catch_up::CatchUp;
 use crate::base::time::Deadline;
 use crate::protocol::watch::subscription::Progress;
 use crate::transport::timing::STREAM_TIMEOUT;
@@ -26,6 +27,8 @@ pub(super) struct Requests {
     /// No creation is overdue before this time. While etcd answers earlier creations, or the stream is busy, a
     /// creation waits for its turn.
     pub(super) not_before: Option<Deadline>,
+    /// The progress requests for resumed watches. None if no watch is catching up.
+    pub(super) catch_up: Option<CatchUp>,
     /// The refused watches, in the order of their pauses, which all have the same length.
     restarts: VecDeque<(Deadline, i64)>,
 }

@@ -1,10 +1,11 @@
 //! Passes the responses of a stream to its watches.
 
 use super::Task;
+use super::catch_up::CatchUp;
 use super::requests::{Request, Requests};
 use super::watch_ids::WatchIds;
 use crate::base::error::{Error, ErrorKind, Result};
-use crate::base::time::Deadline;
+use crate::base::time::{Deadline, SuspendAwareInstant};
 use crate::protocol::watch::Watches;
 use crate::protocol::watch::cursor::Message;
 use crate::transport::TokenVersion;
@@ -54,6 +55,9 @@ impl Task {
                         self.transport.record_readable_key(watch.key());
                     }
                     let progress = watch.handle_response(response, ids.is_known_grpc_proxy());
+                    if watch.is_catching_up() {
+                        requests.catch_up = Some(CatchUp::new(SuspendAwareInstant::now()));
+                    }
                     if !requests.follow_up(id, progress) {
                         self.watches.remove(&id);
                     }
