@@ -54,6 +54,10 @@ pub struct Settings {
     pub permitted_prefix: &'static str,
     /// Whether the renewal of a lease needs a valid token, as since etcd 3.4.42, 3.5.28 and 3.6.9.
     pub renewals_need_token: bool,
+    /// The version that the members name. It decides only what clients rely on.
+    pub version: &'static str,
+    /// Whether renewals and the list of members are answered as by etcd's gRPC proxy.
+    pub is_behind_grpc_proxy: bool,
 }
 
 impl Default for Settings {
@@ -69,6 +73,8 @@ impl Default for Settings {
             auth_token_ttl: None,
             permitted_prefix: "",
             renewals_need_token: true,
+            version: "3.7.3",
+            is_behind_grpc_proxy: false,
         }
     }
 }
@@ -420,7 +426,7 @@ impl Cluster {
             sleep(Duration::from_millis(1)).await;
             return Err(io::ErrorKind::ConnectionRefused.into());
         }
-        let ends = path.connect().await;
+        let ends = path.connect().await?;
         if is_down() { Err(io::ErrorKind::ConnectionRefused.into()) } else { Ok(ends) }
     }
 }

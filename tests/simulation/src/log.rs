@@ -8,10 +8,15 @@ use std::fmt::Arguments;
 
 use crate::machine;
 
+/// A client probes a member after a request has had no response for a second. Some of that time passes in transit.
+const SLOW_REQUEST_NANOS: u64 = 950_000_000;
+
 thread_local! {
     static CHECKSUM: Cell<u64> = const { Cell::new(0xcbf2_9ce4_8422_2325) };
     static MESSAGES: Cell<u64> = const { Cell::new(0) };
     static REQUESTS: Cell<u64> = const { Cell::new(0) };
+    static SLOW_REQUESTS: Cell<u64> = const { Cell::new(0) };
+    static PROBES: Cell<u64> = const { Cell::new(0) };
     static FAILURES: Cell<u64> = const { Cell::new(0) };
     static LINES: RefCell<Option<Vec<String>>> = const { RefCell::new(None) };
     static KEEPS_MESSAGES: Cell<bool> = const { Cell::new(false) };
@@ -57,6 +62,47 @@ pub(crate) fn message_count() -> u64 {
 /// The number of requests so far, without lease renewals.
 pub(crate) fn requests() -> u64 {
     REQUESTS.get()
+}
+
+/// The requests from its start on.
+pub(crate) struct RequestCount {
+    requests: u64,
+    slow_requests: u64,
+    probes: u64,
+}
+
+impl RequestCount {
+    pub(crate) fn start() -> Self {
+        Self { requests: REQUESTS.get(), slow_requests: SLOW_REQUESTS.get(), probes: PROBES.get() }
+    }
+
+    /// As [`requests`], and without one probe for each slow request.
+    pub(crate) fn without_allowed_probes(&self) -> u64 {
+        let (probes, slow_requests) = (PROBES.get() - self.probes, SLOW_REQUESTS.get() - self.slow_requests);
+        event(format_args!("{probes} probes for {slow_requests} slow requests"));
+        REQUESTS.get() - self.requests - probes.min(slow_requests)
+    }
+}
+
+/// Counts a request as slow if it is dropped late.
+pub(crate) struct RequestTimer(u64);
+
+impl RequestTimer {
+    pub(crate) fn start() -> Self {
+        Self(machine::elapsed_nanos())
+    }
+}
+
+impl Drop for RequestTimer {
+    fn drop(&mut self) {
+        if machine::elapsed_nanos().saturating_sub(self.0) >= SLOW_REQUEST_NANOS {
+            SLOW_REQUESTS.set(SLOW_REQUESTS.get() + 1);
+        }
+    }
+}
+
+pub(crate) fn count_probe() {
+    PROBES.set(PROBES.get() + 1);
 }
 
 /// How many requests etcd would have counted as failed, or logged, so far.

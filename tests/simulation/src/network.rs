@@ -25,6 +25,9 @@ const MAX_SMALL_PACKET: usize = 1400;
 /// How long a server needs to start processing a request.
 const DISPATCH_TIME: Duration = Duration::from_millis(1);
 
+/// Longer than any scenario.
+const FOR_EVER: Duration = Duration::from_secs(24 * 3600);
+
 /// Locks the mutex, even if it is poisoned.
 pub(crate) fn locked<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
@@ -44,6 +47,8 @@ struct PathState {
     silent_until: [Option<Instant>; 2],
     /// Until when no large packet arrives at the client.
     loses_large_packets_until: Option<Instant>,
+    /// What becomes of new connections, and until when.
+    new_connections: Option<(NewConnections, Instant)>,
     /// How much longer messages take.
     delay: Duration,
     /// How long each byte takes on a connection. Zero for an unlimited bandwidth.
@@ -61,7 +66,39 @@ pub(crate) enum Direction {
     ToClient = 1,
 }
 
+/// What an outage does to the connections that are open at its beginning.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum OpenConnections {
+    Served,
+    Reset,
+    /// They are silent until the end, and then deliver what was sent.
+    Frozen,
+    /// They stay silent for ever, as when the host behind a balancer has died.
+    Dead,
+}
+
+/// What an outage does to the connections that are made while it lasts.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum NewConnections {
+    Refused,
+    /// Their SYN is lost. The kernel sends it again after 1 s, and doubles that pause.
+    Unanswered,
+    /// They are established, and then fare like the open ones of this kind.
+    Accepted(OpenConnections),
+}
+
 impl Path {
+    /// Begins an outage that lasts until `end`.
+    pub(crate) fn begin_outage(&self, open: OpenConnections, new: NewConnections, end: Instant) {
+        let mut state = locked(&self.state);
+        state.new_connections = Some((new, end));
+        state.connections.iter().filter_map(Weak::upgrade).for_each(|wire| Wire::disturb(&wire, open, end));
+    }
+
+    fn new_connections(&self) -> Option<(NewConnections, Instant)> {
+        locked(&self.state).new_connections.filter(|(_, end)| *end > Instant::now())
+    }
+
     /// Holds back all traffic in this direction until `end`, when it is delivered.
     pub(crate) fn silence(&self, direction: Direction, end: Instant) {
         let until = &mut locked(&self.state).silent_until[direction as usize];
@@ -97,7 +134,12 @@ impl Path {
     }
 
     /// Establishes a connection: the client's end and the member's end.
-    pub(crate) async fn connect(self: &Arc<Self>) -> (ConnectionEnd, ConnectionEnd) {
+    pub(crate) async fn connect(self: &Arc<Self>) -> io::Result<(ConnectionEnd, ConnectionEnd)> {
+        let mut syn_pause = Duration::from_secs(1);
+        while let Some((NewConnections::Unanswered, _)) = self.new_connections() {
+            tokio::time::sleep(syn_pause).await;
+            syn_pause *= 2;
+        }
         // Simulates the TCP handshake: one message in each direction.
         for direction in [Direction::ToMember, Direction::ToClient] {
             let delay = locked(&self.state).delay;
@@ -107,11 +149,16 @@ impl Path {
             }
         }
         let wire = Arc::default();
+        match self.new_connections() {
+            Some((NewConnections::Refused, _)) => return Err(io::ErrorKind::ConnectionRefused.into()),
+            Some((NewConnections::Accepted(fate), end)) => Wire::disturb(&wire, fate, end),
+            Some((NewConnections::Unanswered, _)) | None => {}
+        }
         locked(&self.state).opened_connections += 1;
         locked(&self.state).connections.retain(|connection| connection.strong_count() > 0);
         locked(&self.state).connections.push(Arc::downgrade(&wire));
         let end = |receives| ConnectionEnd { path: Arc::clone(self), wire: Arc::clone(&wire), receives, timer: None };
-        (end(Direction::ToClient), end(Direction::ToMember))
+        Ok((end(Direction::ToClient), end(Direction::ToMember)))
     }
 
     /// Until when a chunk of this size is held back.
@@ -150,6 +197,8 @@ impl Paths {
 struct Wire {
     pipes: [Pipe; 2],
     is_reset: bool,
+    /// Until when nothing arrives at either end.
+    silent_until: Option<Instant>,
 }
 
 /// One direction of a connection.
@@ -175,6 +224,15 @@ impl Pipe {
 }
 
 impl Wire {
+    fn disturb(wire: &Mutex<Wire>, fate: OpenConnections, end: Instant) {
+        match fate {
+            OpenConnections::Served => {}
+            OpenConnections::Reset => Self::reset(wire),
+            OpenConnections::Frozen => locked(wire).silent_until = Some(end),
+            OpenConnections::Dead => locked(wire).silent_until = Some(end + FOR_EVER),
+        }
+    }
+
     fn reset(wire: &Mutex<Wire>) {
         let mut wire = locked(wire);
         wire.is_reset = true;
@@ -226,6 +284,7 @@ impl AsyncRead for ConnectionEnd {
                 if wire.is_reset {
                     return Poll::Ready(Err(reset_error()));
                 }
+                let silent_until = wire.silent_until;
                 let pipe = &mut wire.pipes[self.receives as usize];
                 let Some((at, chunk)) = pipe.in_transit.front() else {
                     pipe.reader = Some(cx.waker().clone());
@@ -237,7 +296,8 @@ impl AsyncRead for ConnectionEnd {
                     .last_read
                     .filter(|(_, previous_arrival)| *previous_arrival + DISPATCH_TIME < *at)
                     .map(|(read_at, _)| read_at + DISPATCH_TIME);
-                let at = self.path.held_until(self.receives, chunk.len()).max(dispatched_at).unwrap_or(*at).max(*at);
+                let held_until = self.path.held_until(self.receives, chunk.len()).max(silent_until);
+                let at = held_until.max(dispatched_at).unwrap_or(*at).max(*at);
                 if at <= Instant::now()
                     && let Some((at, mut bytes)) = pipe.in_transit.pop_front()
                 {

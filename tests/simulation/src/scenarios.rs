@@ -30,13 +30,16 @@ mod loss;
 mod lossless;
 mod member;
 mod ordinary;
+mod outage;
 mod packets;
 mod pages;
 mod paused;
 mod progress;
+mod proxy;
 mod quiet;
 mod recovery;
 mod restore;
+mod resumed;
 mod schedule;
 mod services;
 mod shared;
@@ -115,7 +118,9 @@ pub const ALL: &[Scenario] = &[
         name: "packets",
         run: |options, settings| {
             let auth_token_ttl = settings.auth_token_ttl.and(Some(TOKEN_TTL));
-            run(options, Settings { auth_token_ttl, ..settings }, packets::run)
+            // An old version does not show whether a watch has caught up.
+            let version = if options.seed.is_multiple_of(2) { "3.5.12" } else { settings.version };
+            run(options, Settings { auth_token_ttl, version, ..settings }, packets::run)
         },
     },
     Scenario {
@@ -175,6 +180,27 @@ pub const ALL: &[Scenario] = &[
     },
     Scenario { name: "succession", run: |options, settings| run(options, settings, succession::run) },
     Scenario { name: "backlog", run: |options, settings| run(options, settings, backlog::run) },
+    Scenario {
+        name: "outage",
+        run: |options, settings| {
+            let auth_token_ttl = settings.auth_token_ttl.and(Some(TOKEN_TTL));
+            run(options, Settings { members: 3, auth_token_ttl, ..settings }, outage::run)
+        },
+    },
+    Scenario {
+        name: "resumed",
+        run: |options, settings| {
+            let auth_token_ttl = settings.auth_token_ttl.and(Some(TOKEN_TTL));
+            run(options, Settings { auth_token_ttl, ..settings }, resumed::run)
+        },
+    },
+    Scenario {
+        name: "proxy",
+        run: |options, settings| {
+            let settings = Settings { members: 1, auth_token_ttl: None, is_behind_grpc_proxy: true, ..settings };
+            run(options, settings, proxy::run)
+        },
+    },
 ];
 
 /// Runs that once failed: the scenario, its seed, and what was wrong. Each test run repeats them. A change of a

@@ -20,6 +20,7 @@ use crate::rpc_error::{self, RpcError};
 use crate::store::Store;
 use crate::users::{Caller, HasKeyRanges, KeyRange};
 
+mod grpc_proxy;
 mod watch;
 
 /// The flow-control window of Go's HTTP/2 server.
@@ -55,17 +56,23 @@ async fn respond(member: Member, request: Request<RecvStream>, sender: SendRespo
     let member = Member { token: token.map(str::to_owned), ..member };
     let requests = Requests::new(member.index, method, body);
     let responses = Responses::new(member.index, method, sender);
+    let is_proxy = member.cluster.settings().is_behind_grpc_proxy;
     // If the client has disconnected, there is no one to report an error to.
     let _: Result<(), Disconnected> = match method {
         _ if member.cluster.settings().is_learner && !matches!(method, "Status" | "Range") => {
             responses.finish(Err(rpc_error::LEARNER))
         }
         "Watch" => watch::serve(member, requests, responses).await,
+        "LeaseKeepAlive" if is_proxy => grpc_proxy::keep_alive(member, requests, responses).await,
+        "MemberList" if is_proxy => grpc_proxy::list_members(responses),
         "LeaseKeepAlive" => member.keep_alive(requests, responses).await,
         _ if head.headers.contains_key("hasleader") && member.cluster.has_lost_leader(member.index) => {
             responses.finish(Err(rpc_error::NO_LEADER))
         }
-        method => member.respond_unary(method, requests, responses).await,
+        method => {
+            let _timer = log::RequestTimer::start();
+            member.respond_unary(method, requests, responses).await
+        }
     };
 }
 
@@ -150,7 +157,8 @@ impl Member {
                 Ok::<_, RpcError>((0, PbMemberListResponse { header: None, members }))
             }),
             "Status" => respond!(_request: PbStatusRequest => {
-                Ok::<_, RpcError>((0, PbStatusResponse { version: "3.7.3".to_owned(), ..Default::default() }))
+                let version = self.cluster.settings().version.to_owned();
+                Ok::<_, RpcError>((0, PbStatusResponse { version, ..Default::default() }))
             }),
             _ => Ok(Err(rpc_error::UNKNOWN_METHOD)),
         };
@@ -205,6 +213,9 @@ impl Member {
         }
         if request.key.is_empty() {
             return Err(rpc_error::EMPTY_KEY);
+        }
+        if request.key.ends_with(b"/.gocore/probe") {
+            log::count_probe();
         }
         let revision = self.read_revision(request.serializable).await?;
         self.cluster.check_permission(self.caller().await?, &request.ranges())?;

@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use bytes::Bytes;
+use futures_util::future::try_join_all;
 use gocore_etcd_core::{
     Change, ClientConfig, Descriptor, Document, ErrorKind, KvWatch, Range, ServiceEventKind, WatchOptions, WatchUpdate,
 };
@@ -224,25 +225,20 @@ async fn rounds_of_renewals_through_the_proxy_keep_their_connection() {
     assert_eq!(log.lines(&["failed at its end"]), [""; 0]);
 }
 
-/// The proxy answers twice a second, however many renewals it has. No watch shows the client that it is a proxy.
+/// The proxy answers twice a second, however many renewals it has. No watch shows the client that it is a proxy. The
+/// simulation's scenario `proxy` checks that this is quick enough for a short TTL.
 #[tokio::test]
 async fn many_leases_stay_alive() {
-    const TTL: Duration = Duration::from_secs(5);
-    repeat_if_stalled(async |stalls| {
-        let server = Server::plain().await;
-        let proxy = GrpcProxy::start(&server).await;
-        stalls.watch(&server);
-        let client = client([proxy.endpoint()]).await;
-        let mut leases = Vec::new();
-        for _ in 0..400 {
-            leases.push(client.lease(TTL).await.expect("lease"));
-        }
-        // A fixed sleep, because the test expects that nothing happens.
-        sleep(2 * TTL).await;
-        assert_eq!(leases.iter().filter(|lease| !lease.is_alive()).count(), 0);
-        assert_eq!(server.metrics().await.requests_of("LeaseTimeToLive"), 0, "only locks are confirmed");
-    })
-    .await;
+    const TTL: Duration = Duration::from_secs(30);
+    const LEASES: u64 = 400;
+    let server = Server::plain().await;
+    let proxy = GrpcProxy::start(&server).await;
+    let client = client([proxy.endpoint()]).await;
+    let leases = try_join_all((0..LEASES).map(|_| client.lease(TTL))).await.expect("lease");
+    let renewals = async || server.metrics().await.messages_received_on("LeaseKeepAlive");
+    eventually(2 * TTL, "all are renewed", async || (renewals().await >= LEASES).then_some(())).await;
+    assert_eq!(leases.iter().filter(|lease| !lease.is_alive()).count(), 0);
+    assert_eq!(server.metrics().await.requests_of("LeaseTimeToLive"), 0, "only locks are confirmed");
 }
 
 /// Says that each lease has less than a second left, as etcd does if the proxy answers renewals with old responses.

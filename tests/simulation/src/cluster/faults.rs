@@ -6,7 +6,7 @@ use std::time::Duration;
 use tokio::time::{Instant, sleep};
 
 use super::{Cluster, Term};
-use crate::network::{Direction, locked};
+use crate::network::{Direction, NewConnections, OpenConnections, locked};
 use crate::random;
 use crate::trace;
 
@@ -160,6 +160,18 @@ impl Cluster {
             path.silence(Direction::ToMember, end);
             path.silence(Direction::ToClient, end);
         }
+    }
+
+    /// Begins an outage between a client and a member, with different fates for open and for new connections.
+    pub(crate) fn begin_outage(
+        &self,
+        client: &str,
+        member: usize,
+        (open, new): (OpenConnections, NewConnections),
+        duration: Duration,
+    ) {
+        trace!("between {client} and member {member} for {duration:.1?}: open connections {open:?}, new ones {new:?}");
+        self.0.members[member].paths.for_client(client).begin_outage(open, new, Instant::now() + duration);
     }
 
     /// Lets no large packet of any member reach a client, for a while. New connections work until their first one.

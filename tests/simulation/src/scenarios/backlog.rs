@@ -3,7 +3,7 @@
 
 use std::time::Duration;
 
-use gocore_etcd_core::{Client, ClientConfig, Descriptor};
+use gocore_etcd_core::{Client, ClientConfig, Descriptor, Lease};
 use tokio::time::sleep;
 
 use crate::balancer::Listener;
@@ -13,6 +13,8 @@ use crate::{random, trace};
 
 const CLIENT: &str = "client";
 const KEY: &str = "large";
+/// Many times the renewals that may be in flight on a stream.
+const MANY_LEASES: usize = 300;
 /// Two streams wait in the backlog before the third borrows a connection.
 const MAX_WATCH_DELAY: Duration = Duration::from_secs(20);
 
@@ -31,6 +33,10 @@ pub(super) async fn run(world: World) {
     world.balancers.set_listener("lb", if is_full { Listener::Full } else { Listener::Closed });
     let connected_since = client.status().since;
     let lease = client.lease(ttl).await.expect("a connection is open");
+    let mut further_leases = Vec::new();
+    for _ in 0..if random::happens(0.2) { MANY_LEASES } else { 0 } {
+        further_leases.push(client.lease(ttl).await.expect("a connection is open"));
+    }
     // Once renewals have failed, the first watch tries to get a connection of its own.
     sleep(random::millis(1..15_000)).await;
     let view = client.service_view("api").expect("the client is open");
@@ -56,7 +62,7 @@ pub(super) async fn run(world: World) {
     let held = [
         ("lock", earlier.as_ref().is_none_or(|lock| lock.is_held())),
         ("leadership", leadership.is_leader()),
-        ("lease", lease.is_alive()),
+        ("lease", lease.is_alive() && further_leases.iter().all(Lease::is_alive)),
         ("instance", instance.lease_id() == first_lease && world.cluster.count("/go-core/services/") == 1),
     ];
     if let Some((name, _)) = held.iter().find(|(_, is_held)| !is_held) {

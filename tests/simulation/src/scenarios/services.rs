@@ -7,6 +7,7 @@ use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, timeout};
 
 use crate::checks::{leftovers, logins};
+use crate::log::RequestCount;
 use crate::world::{World, report_violation};
 use crate::{log, random, trace};
 
@@ -54,9 +55,9 @@ pub(super) async fn run(world: World) {
     }
     sleep(outage).await;
     world.cluster.slow_writes(random::millis(1..20), Duration::from_secs(30));
-    let (before, since) = (log::requests(), Instant::now());
+    let (count, since) = (RequestCount::start(), Instant::now());
     // The outage may have held back watches of the first registrations. They arrive now, but are no part of the recovery.
-    let before = before.max(at_start + FIRST_REQUESTS * instances as u64);
+    let held_back = (at_start + FIRST_REQUESTS * instances as u64).saturating_sub(log::requests());
     // This allows for the election of a new leader, the client's longest backoff, and the writes themselves.
     let max_delay = Duration::from_secs(20) + Duration::from_millis(20) * 4 * instances as u32;
     let listed = || view.instances().map_or(0, |instances| instances.len());
@@ -74,16 +75,16 @@ pub(super) async fn run(world: World) {
             listed()
         ));
     }
-    let requests = log::requests().saturating_sub(before);
+    let requests = count.without_allowed_probes().saturating_sub(held_back);
     trace!("all are back after {:.1?} and {requests} requests", since.elapsed());
     if requests > REQUESTS_TO_REGISTER * instances as u64 + OTHER_REQUESTS {
         report_violation(format!("{instances} instances needed {requests} requests to register again"));
     }
-    let before = log::requests();
+    let count = RequestCount::start();
     drop(registrations);
     // Closing has a timeout of its own, which is too short for many instances while etcd is slow.
     sleep(Duration::from_secs(30)).await;
-    let requests = log::requests() - before;
+    let requests = count.without_allowed_probes();
     if requests > REQUESTS_TO_DEREGISTER * instances as u64 + OTHER_REQUESTS {
         report_violation(format!("{instances} instances needed {requests} requests to deregister"));
     }
@@ -96,14 +97,14 @@ pub(super) async fn run(world: World) {
 /// Takes many locks at once while etcd is slow, as after an outage.
 async fn take_locks(world: &World, client: &Client, count: usize) {
     world.cluster.slow_writes(random::millis(1..20), Duration::from_secs(30));
-    let before = log::requests();
+    let requests = RequestCount::start();
     let mut locking = JoinSet::new();
     for number in 0..count {
         let client = client.clone();
         locking.spawn(async move { client.lock(&format!("order/{number}"), Duration::from_secs(10)).await });
     }
     let locks = locking.join_all().await;
-    let requests = log::requests() - before;
+    let requests = requests.without_allowed_probes();
     if let Some(error) = locks.iter().find_map(|lock| lock.as_ref().err()) {
         report_violation(format!("one of {count} locks was not taken in a slow etcd: {error}"));
     }
