@@ -123,6 +123,8 @@ pub(super) fn refusal(error: &io::Error) -> Option<&Error> {
 
 #[cfg(test)]
 mod tests {
+    use std::sync::Arc;
+
     use super::*;
 
     #[test]
