@@ -75,7 +75,7 @@ def test_a_copy_from_before_a_rotation_stores_no_secret(make_manager, base, tmp_
 
 def test_the_validator_does_not_see_the_stored_secret_that_stays_hidden(make_manager, base, options):
     base.save({"db": {"password": "todo"}})
-    settings = make_manager(Shop, validate=lambda shop: shop.db.password != "todo", **options)
+    settings = make_manager(Shop, validate=lambda shop: "todo" not in shop.db.password, **options)
     assert settings.set("db", replace(settings.read().db, host="b")).db == Database("b", "hush")
 
 
@@ -116,18 +116,24 @@ class Renamed(Server):
     former_name = pydantic.model_validator(mode="before")(with_former_name)
 
 
+class Remote(Closed):
+    port: int
+
+
 class Servers(pydantic.BaseModel):
     closed: Closed = Closed()
     renamed: Renamed = Renamed()
     annotated: Annotated[Server, pydantic.BeforeValidator(with_former_name)] = Server()
+    either: Remote | Server = Server()
 
 
 def test_a_field_that_the_model_refuses_or_that_a_validator_may_read_is_replaced(make_manager, base):
-    former = {"renamed": {"server": "a"}, "annotated": {"server": "a"}}
+    former = {"renamed": {"server": "a"}, "annotated": {"server": "a"}, "either": {"unknown": 1}}
     base.save(former)
     settings = make_manager(Servers, source=base)
     settings.read()
     base.save({"closed": {"unknown": 1}, **former})
-    for name in Servers.model_fields:
-        settings.set(name, Server(host="b"))
-    assert base.load().nested() == dict.fromkeys(Servers.model_fields, {"host": "b"})
+    wanted = {name: {"host": "b"} for name in Servers.model_fields} | {"either": {"host": "b", "port": 1}}
+    for name, section in wanted.items():
+        settings.set(name, section)
+    assert base.load().nested() == wanted
