@@ -228,7 +228,7 @@ fn key_from_parts(
 /// Reads, waits and later calls fail with CLOSED at once. The work of gocore_etcd_election_run and gocore_etcd_job_run
 /// is asked to stop. Closing waits up to 2.5 s for the writes that have begun, and for that work, unless it is the
 /// caller. If the work still runs then, its leadership or lock is lost and left to expire. Stop any other work first,
-/// or it can overlap with the next owner's: its callbacks for a loss do not run. See "Closing" in docs/lifecycle.md.
+/// or it can overlap with the next owner's: its callbacks for a loss do not run. See "Closing" in docs/lifecycle.md, and ORDER OF WRITES for queued writes.
 ///
 /// `timeout_ms`: 0 is the configuration's `close_timeout_ms`, else 10 s. Releasing takes at most 5 s of it; the rest is
 /// for callbacks that still run.
@@ -239,8 +239,7 @@ fn key_from_parts(
 /// Ownership: borrows `client`, which must still be freed; the caller frees `*err`. Threads: any; blocks. Errors:
 /// INVALID_ARGUMENT; DEADLINE_EXCEEDED if not everything could be released in time, or if a callback still runs. In the
 /// first case this has still waited for the callbacks, releasing continues in the background, and what is not
-/// released ends with its TTL. DEADLINE_EXCEEDED also if queued writes were not sent (see ORDER OF WRITES); only the
-/// first call reports them.
+/// released ends with its TTL. DEADLINE_EXCEEDED also if queued writes were not sent; only the first call reports them.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_client_close(
     client: *mut gocore_etcd_client,
