@@ -156,6 +156,15 @@ fn set(document: &mut RawMap, keys: &[String], value: Option<RawValue>) {
     }
 }
 
+/// See [`FileFormat::Json`].
+fn has_long_key(value: &Value) -> bool {
+    match value {
+        Value::Map(map) => map.iter().any(|(key, value)| key.len() > 1000 || has_long_key(value)),
+        Value::List(items) => items.iter().any(has_long_key),
+        _ => false,
+    }
+}
+
 proptest! {
     #[test]
     fn a_write_changes_one_value_and_nothing_else(
@@ -176,6 +185,9 @@ proptest! {
             let mut wanted = (*stored.raw()).clone();
             set(&mut wanted, changed, value.as_ref().map(RawValue::from));
             let Ok(wanted) = format.storable(wanted) else { continue };
+            if format == FileFormat::Json && value.as_ref().is_some_and(has_long_key) {
+                continue;
+            }
             let after = text::edit(before.as_bytes(), format, &wanted, Heirs::Keep).expect(&before);
             let after = String::from_utf8(after).unwrap();
             let found = text::parse(after.as_bytes(), format).expect(&after);

@@ -74,7 +74,7 @@ fn a_new_key_joins_its_table() {
     assert_edit("# Shop\n\n# About a\n[a]\n", "{a: {}, p: 1}", "# Shop\n\np = 1\n\n# About a\n[a]\n");
     assert_edit("[a.b]\n[c]\n", "{a: {b: {}, p: 1}, c: {}}", "[a.b]\n\n[a]\np = 1\n[c]\n");
     assert_edit("[a]\n# p = 1\n\n[c]\n", "{a: {b: {q: 1}}, c: {}}", "[a]\n# p = 1\n\n[a.b]\nq = 1\n\n[c]\n");
-    assert_edit("# none yet", "{a: {p: 1}, q: 2}", "# none yet\nq = 2\n\n[a]\np = 1");
+    assert_edit("# none\n# yet", "{a: {p: 1}, q: 2}", "# none\n# yet\nq = 2\n\n[a]\np = 1");
 }
 
 #[test]
