@@ -80,3 +80,23 @@ def test_a_directory_of_secrets_is_only_read(tmp_path):
     assert asyncio.run(aio.FileSource.secrets(tmp_path).load()).nested() == {"bank_seed": "007"}
     with pytest.raises(ReadOnlyError):
         FileSource.secrets(tmp_path).save({})
+
+
+@pytest.mark.parametrize(
+    ("files", "warnings"),
+    [({"app_port": "2"}, ["app_port"]), ({"app_port": "2", "port": "2"}, []), ({}, [])],
+)
+def test_files_without_a_field_get_one_warning_only_if_no_file_is_read(tmp_path, caplog, files, warnings):
+    for name, text in files.items():
+        (tmp_path / name).write_text(text)
+    manager = config.Manager("app", {"port": 1}, source=FileSource.secrets(tmp_path))
+    manager.read()
+    manager.read()
+    assert len(caplog.messages) == len(warnings)
+    assert all(name in caplog.text for name in warnings)
+
+
+def test_a_tag_of_another_program_gets_a_warning(tmp_path, caplog):
+    (tmp_path / "app.yml").write_text("port: 2\nrole: !Ref admin\n")
+    assert config.Manager("app", {"port": 1}, path=tmp_path / "app.yml").read()["port"] == 2
+    assert "line 2, column 7: the word with '!' is a tag" in caplog.text

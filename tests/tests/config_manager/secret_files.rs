@@ -66,11 +66,10 @@ async fn a_file_is_named_and_read_like_the_variable_of_its_field() {
         ("keystore.p12", b"\xff\0"),
         (".hidden", b"\xff"),
     ];
-    let (log, mount) = (Log::capture("warn"), Mount::with(&files));
+    let mount = Mount::with(&files);
     let settings = mount.manager().read().await.expect("read");
     assert_eq!(settings["bank"], json!({"login": "007", "seed": "a\nb\n", "pin": 12, "url": ""}));
     assert_eq!(settings["pool"], 2);
-    assert_eq!(log.lines(&["WARN"]), [""; 0]);
 }
 
 #[tokio::test]
@@ -89,15 +88,6 @@ async fn a_type_without_defaults_tells_which_files_it_reads() {
     let manager = Manager::<Settings>::without_defaults("app").path(mount.base.path()).overlay(mount.source());
     let settings = manager.load().await.expect("read").get();
     assert_eq!((settings.db.pool_size, settings.db.password.as_str()), (5, "007"));
-}
-
-#[tokio::test]
-async fn a_directory_without_a_file_for_any_field_gets_one_warning() {
-    let (log, mount) = (Log::capture("warn"), Mount::with(&[("app_bank_seed", b"hush")]));
-    let manager = mount.manager();
-    manager.read().await.expect("read");
-    manager.read().await.expect("read");
-    assert_eq!(log.lines(&["WARN", "app_bank_seed"]).len(), 1, "{}", log.text());
 }
 
 #[tokio::test]

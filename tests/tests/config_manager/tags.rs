@@ -2,7 +2,7 @@
 
 use gocore_etcd_core::ErrorKind;
 use gocore_etcd_core::config::{Manager, Source};
-use gocore_etcd_tests::{Log, eventually};
+use gocore_etcd_tests::eventually;
 use serde::Deserialize;
 use serde_json::{Value, json};
 
@@ -13,12 +13,11 @@ fn shop(directory: &Directory) -> Manager<Value> {
 }
 
 #[tokio::test]
-async fn a_tag_in_the_section_of_another_program_is_a_warning_and_stays() {
+async fn a_tag_in_the_section_of_another_program_stops_nothing_and_stays() {
     let text = "pool: 2\ndeploy: {role: !Sub \"arn:${Account}\", zones: [!Ref a]}\n";
-    let (log, directory) = (Log::capture("warn"), Directory::with(text));
+    let directory = Directory::with(text);
     let manager = shop(&directory);
     assert_eq!(manager.read().await.expect("read")["pool"], 2);
-    assert_eq!(log.lines(&["WARN", "line 2", "is a tag"]).len(), 2, "{}", log.text());
     manager.set("pool", 3).await.expect("set");
     assert_eq!(directory.read(), text.replace("pool: 2", "pool: 3"));
     // These get all values.
