@@ -113,7 +113,6 @@ impl Generator {
             ("size_t", _) => "0".to_owned(),
             ("gocore_etcd_user_free", _) => "count_free".to_owned(),
             (c_type, _) if self.header.callback(c_type).is_some() => format!("stub_{c_type}"),
-            ("gocore_etcd_file_format", _) => "GOCORE_ETCD_FILE_FORMAT_TOML".to_owned(),
             // For an enumeration, fixtures.h defines the valid value.
             ("int32_t", name) => format!("VALID_{}", name.to_uppercase()),
             (c_type, name) => panic!("{}: a parameter `{c_type} {name}`: say here what is valid", function.name),
@@ -145,9 +144,7 @@ impl Generator {
             "int32_t" if name == "save_defaults" => {
                 ["77", "INT32_MIN", "INT32_MAX"].map(|value| refused(name, set(value))).into()
             }
-            "int32_t" | "gocore_etcd_file_format" => {
-                ["77", "-1", "INT32_MIN", "INT32_MAX"].map(|value| refused(name, set(value))).into()
-            }
+            "int32_t" => ["77", "-1", "INT32_MIN", "INT32_MAX"].map(|value| refused(name, set(value))).into(),
             "int64_t" if name == "timeout_ms" => ["-2", "INT64_MIN", "INT64_MAX", "365LL * 24 * 3600 * 1000 + 1"]
                 .map(|value| refused(name, set(value)))
                 .into(),

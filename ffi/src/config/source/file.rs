@@ -20,9 +20,6 @@ use crate::config::source::shared::Location;
 
 const OP: &str = "config.file";
 
-/// The format of a file: one of GOCORE_ETCD_FILE_FORMAT_….
-pub type gocore_etcd_file_format = i32;
-
 /// The extension of the file says it: .yaml, .yml, .json or .toml, in any letter case.
 pub const GOCORE_ETCD_FILE_FORMAT_BY_EXTENSION: i32 = 0;
 /// YAML.
@@ -53,14 +50,14 @@ pub extern "C" fn gocore_etcd_config_source_open_file(
     open(source, err, || FileSource::new(string(OP, "path", path)?, string(OP, "name", name)?))
 }
 
-/// As gocore_etcd_config_source_open_file, for the file at `path`, which has this `format`.
+/// As gocore_etcd_config_source_open_file, for the file at `path`. `format`: one of GOCORE_ETCD_FILE_FORMAT_….
 ///
 /// Ownership: the caller frees `*source` and `*err`. Threads: any; never waits. Errors: INVALID_ARGUMENT, also if the
 /// extension is to say the format and does not; RESOURCE_EXHAUSTED if the system provides no thread.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_config_source_open_path(
     path: *const c_char,
-    format: gocore_etcd_file_format,
+    format: i32,
     source: *mut *mut gocore_etcd_config_source,
     err: *mut *mut gocore_etcd_error,
 ) -> gocore_etcd_status {

@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 /* A valid value of each enumeration that is a parameter. */
+#define VALID_FORMAT GOCORE_ETCD_FILE_FORMAT_TOML
 #define VALID_LEVEL GOCORE_ETCD_LOG_INFO
 #define VALID_OPTIONAL 1
 
