@@ -9,6 +9,12 @@ fn tracker() -> InstanceTracker {
     InstanceTracker::new("discovery.watch", Keyspace::new("/p"), "a")
 }
 
+impl InstanceTracker {
+    fn update(&mut self, update: Update) -> Vec<ServiceEvent> {
+        self.changes_of(update).into_iter().filter_map(|change| self.apply(change)).collect()
+    }
+}
+
 fn kv(key: &str, value: impl Into<Vec<u8>>, revision: i64) -> KeyValue {
     let key = format!("/p/services/{key}").into_bytes();
     KeyValue { key, value: value.into(), create_revision: 1, mod_revision: revision, version: 1, lease: 0 }
