@@ -51,6 +51,23 @@ async fn a_save_is_one_request_and_a_second_only_after_somebody_else_has_written
 }
 
 #[tokio::test]
+async fn a_save_of_one_change_among_many_values_reads_them_and_writes_only_the_differences() {
+    let server = MeteredServer::start().await;
+    let client = warm_client(&server).await;
+    let source = client.config_source("app").expect("source");
+    source.save(&leaves(500, 1)).await.expect("save");
+    client.kv().delete(format!("{PREFIX}leaf00400")).await.expect("delete");
+    let mut values = leaves(500, 1).nested().clone();
+    values.insert("leaf00007".to_owned(), 2.into());
+    let (document, mut revision) = (Document::new(values), 0);
+    let cost = cost_of(&server, async || revision = source.save(&document).await.expect("save"));
+    assert_eq!(cost.await, (2, 1));
+    let stored = client.kv().list(Range::prefix(PREFIX)).await.expect("list").kvs;
+    let written = stored.iter().filter(|kv| kv.mod_revision == revision).map(|kv| &kv.key[PREFIX.len()..]);
+    assert_eq!(written.collect::<Vec<_>>(), [b"leaf00007", b"leaf00400"], "the change, and what was deleted by hand");
+}
+
+#[tokio::test]
 async fn a_conditional_save_is_one_request_and_a_read_when_the_source_does_not_know_the_revision() {
     let server = MeteredServer::start().await;
     let client = warm_client(&server).await;
