@@ -170,13 +170,13 @@ async fn setting_one_value_is_a_load_and_a_transaction() {
 }
 
 #[tokio::test]
-async fn a_set_without_a_competitor_is_a_load_and_a_transaction_and_an_update_one_more_load() {
+async fn a_set_or_update_without_a_competitor_is_a_load_and_a_transaction() {
     let server = MeteredServer::start().await;
     let source = warm_client(&server).await.config_source("app").expect("source");
     source.save(&leaves(5, 0)).await.expect("save");
     let manager = Manager::new("app", Map::new()).source(source);
     let cost = cost_of(&server, async || drop(manager.update(|_| leaves(5, 1).flat()).await.expect("update")));
-    assert_eq!(cost.await, (3, 1));
+    assert_eq!(cost.await, (2, 1));
     let cost = cost_of(&server, async || drop(manager.set("added", 2).await.expect("set")));
     assert_eq!(cost.await, (2, 1));
 }
@@ -194,7 +194,7 @@ async fn the_first_set_or_update_of_a_lazy_client_with_a_cache_costs_no_more() {
     let cost = cost_of(&server, async || drop(new_manager().set("leaf00000", 1).await.expect("set")));
     assert_eq!(cost.await, (2, 1));
     let cost = cost_of(&server, async || drop(new_manager().update(Map::clone).await.expect("update")));
-    assert_eq!(cost.await, (2, 0));
+    assert_eq!(cost.await, (1, 0));
 }
 
 #[tokio::test]
