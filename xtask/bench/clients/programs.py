@@ -20,6 +20,12 @@ if TYPE_CHECKING:
 
 LARGE_KEY = "/bench/large"
 WATCHES = 200
+SETTINGS = """\
+from dataclasses import dataclass, field
+@dataclass
+class Settings:
+    tenants: dict = field(default_factory=dict)
+"""
 
 
 def children_time_ns() -> int:
@@ -47,7 +53,8 @@ def run_async_program(imports: str, client: str) -> SelfTimed:
 class Operations:
     """Each public method prepares an operation, and returns the call that is measured."""
 
-    def __init__(self, endpoint: str, size: int) -> None:
+    def __init__(self, endpoint: str, folder: str, size: int) -> None:
+        self._file = f"{folder}/size-{size}.yaml"
         self._address = endpoint.removeprefix("http://")
         self._host, port = self._address.split(":")
         self._port = int(port)
@@ -67,6 +74,16 @@ class Operations:
         """Do the same with etcd-client-py."""
         client = f"Client(['http://{self._address}']).connect() as c: await c.get({KEY!r})"
         return run_async_program("from etcd_client import Client", client)
+
+    def program_file(self) -> SelfTimed:
+        """Read a file into a dataclass and exit."""
+        return run_program(
+            f"{SETTINGS}from gocore_etcd import config\nconfig.Manager('shop', Settings, path={self._file!r}).read()"
+        )
+
+    def program_pyyaml(self) -> SelfTimed:
+        """Do the same with PyYAML."""
+        return run_program(f"{SETTINGS}import yaml\nSettings(**yaml.load(open({self._file!r}), yaml.CSafeLoader))")
 
     def get_asyncio(self) -> Call:
         """Get a large value."""
@@ -148,8 +165,8 @@ class Operations:
 
 def main() -> None:
     """Run the commands."""
-    endpoint, _folder, operation, size = sys.argv[1:]
-    serve(getattr(Operations(endpoint, int(size)), operation))
+    endpoint, folder, operation, size = sys.argv[1:]
+    serve(getattr(Operations(endpoint, folder, int(size)), operation))
 
 
 main()

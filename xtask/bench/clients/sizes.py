@@ -93,6 +93,10 @@ class Operations:
         """Reload into a dict."""
         return self._reload({"port": 1})
 
+    def reload_reported(self) -> Call:
+        """Reload into a dict that has a default for each value, and report the result."""
+        return self._reload(FileSource(self._folder, self._name).load().nested() | {"port": 1}, report=True)
+
     def read_model(self) -> Call:
         """Read the file into a model."""
         return config.Manager(self._name, SettingsModel, path=self._folder).read
@@ -118,6 +122,30 @@ class Operations:
             file.write_text(yaml.dump(settings.model_dump(), Dumper=yaml.CSafeDumper))
 
         return update
+
+    def set_among_foreign_keys(self) -> Call:
+        """Change one value in etcd, among keys with capitals."""
+        return self._set_among("Flags")
+
+    def set_among_own_keys(self) -> Call:
+        """Do the same among keys in lower case."""
+        return self._set_among("flags")
+
+    def set_section(self) -> Call:
+        """Store a changed copy of one section in the file."""
+        manager = config.Manager(self._copy_file("section").stem, SettingsModel, path=self._folder)
+        manager.read()
+        return lambda: manager.set("tenants.tenant1", TenantModel(port=next(self._ports)))
+
+    def read_secrets(self) -> Call:
+        """Read a directory of secrets into the fields of a manager."""
+        folder, defaults = self._secrets()
+        return config.Manager("secrets", defaults, overlays=[FileSource.secrets(folder)]).read
+
+    def read_secrets_by_hand(self) -> Call:
+        """Read the same files without this library."""
+        folder, _ = self._secrets()
+        return lambda: {file.name: file.read_text().rstrip("\n") for file in folder.iterdir()}
 
     def read_list(self) -> Call:
         """Read a file with a list of small maps."""
@@ -194,6 +222,16 @@ class Operations:
         document = FileSource(self._folder, self._name).load()
         return lambda: document.get("tenants.nobody.port")
 
+    def pick(self) -> Call:
+        """Pick without options."""
+        view = self._view()
+        return lambda: view.pick()  # noqa: PLW0108 - the other side pays for a lambda too
+
+    def pick_metadata(self) -> Call:
+        """Pick by metadata."""
+        view = self._view()
+        return lambda: view.pick(where={"zone": "a"})
+
     def pick_where(self) -> Call:
         """Pick with a function."""
         view = self._view()
@@ -234,6 +272,22 @@ class Operations:
         (self._folder / "list.yaml").write_text(f"items:\n{items}")
         return config.Manager("list", {"items": []}, path=self._folder)
 
+    def _secrets(self) -> tuple[Path, dict[str, str]]:
+        folder = self._folder / f"secrets-{self._size}"
+        folder.mkdir(exist_ok=True)
+        defaults = {f"password_{number}": "" for number in range(self._size)}
+        for name in defaults:
+            (folder / name).write_text("secret\n")
+        return folder, defaults
+
+    def _set_among(self, section: str) -> Call:
+        name = f"among-{section}"
+        keys = [self._client.key("config", name, f"{section}.customer{number}") for number in range(self._size)]
+        for first in range(0, self._size, 100):
+            self._client.kv.txn(then=[Op.put(key, "true") for key in keys[first : first + 100]])
+        manager = config.Manager(name, {"port": 1}, source=self._client.config_source(name))
+        return lambda: manager.set("port", next(self._ports))
+
     def _start(self, name: str) -> SelfTimed:
         def measure() -> int:
             manager = config.Manager(name, {"port": 1}, source=self._client.config_source(name))
@@ -251,11 +305,11 @@ class Operations:
         view.wait_synced(self._size)
         return view
 
-    def _reload(self, defaults: Any) -> Call:
+    def _reload(self, defaults: Any, *, report: bool = False) -> Call:
         """Change one value in etcd, and wait until a watching manager has the new settings."""
         source = self._client.config_source(self._name)
         source.save(FileSource(self._folder, self._name).load())
-        manager = config.Manager(self._name, defaults, source=source)
+        manager = config.Manager(self._name, defaults, source=source, report=report)
         manager.start_watch()
         changed = threading.Event()
         manager.on_change(lambda _old, _new: changed.set())

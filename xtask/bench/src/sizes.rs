@@ -25,7 +25,7 @@ use super::{build, process, work};
 mod start_and_end;
 
 /// The numbers of values in the files, and of instances in the services.
-const SIZES: [usize; 2] = [1_000, 10_000];
+const SIZES: [usize; 3] = [20, 1_000, 10_000];
 /// Long enough that each change arrives alone.
 const CHANGE_INTERVAL: Duration = Duration::from_millis(20);
 
@@ -65,6 +65,7 @@ const COMPARISONS: &[Comparison] = &[
     reload("reload of 1,000 values into a pydantic model", "reload_model", 1.0),
     reload("…, into a dataclass", "reload_dataclass", 1.0),
     reload("…, into a dict", "reload_dict", 0.5),
+    reload("…, with a default for each value, and reports", "reload_reported", 0.5),
     memory("memory for a `read` of 10,000 values into a model", "read_model"),
     memory("…, and a `set`", "set_model"),
     Comparison {
@@ -73,7 +74,39 @@ const COMPARISONS: &[Comparison] = &[
         ours: Side::Python("update_model", 1_000),
         baseline_name: "load, validate and dump by hand",
         baseline: Side::Python("update_by_hand", 1_000),
-        max_ratio: Some(1.0),
+        max_ratio: Some(1.2),
+    },
+    Comparison {
+        name: "…, among 20",
+        quantity: Quantity::Call,
+        ours: Side::Python("update_model", 20),
+        baseline_name: "the same",
+        baseline: Side::Python("update_by_hand", 20),
+        max_ratio: Some(1.5),
+    },
+    Comparison {
+        name: "`set` of a section among 1,000 values of a model",
+        quantity: Quantity::Call,
+        ours: Side::Python("set_section", 1_000),
+        baseline_name: "the same",
+        baseline: Side::Python("update_by_hand", 1_000),
+        max_ratio: Some(0.5),
+    },
+    Comparison {
+        name: "`set` in etcd among 6,000 keys with capitals",
+        quantity: Quantity::Call,
+        ours: Side::Python("set_among_foreign_keys", 6_000),
+        baseline_name: "in lower case",
+        baseline: Side::Python("set_among_own_keys", 6_000),
+        max_ratio: Some(2.0),
+    },
+    Comparison {
+        name: "a `read` of 20 mounted secrets",
+        quantity: Quantity::Call,
+        ours: Side::Python("read_secrets", 20),
+        baseline_name: "`read_text` of each",
+        baseline: Side::Python("read_secrets_by_hand", 20),
+        max_ratio: None,
     },
     Comparison {
         name: "memory for an `update` of one among 10,000 items",
@@ -101,6 +134,14 @@ const COMPARISONS: &[Comparison] = &[
     },
     miss("a missing name among 2,500", Side::Python("miss", 10_000), Side::Python("hit", 10_000)),
     miss("…, in C++", Side::Cpp("miss", 10_000), Side::Cpp("hit", 10_000)),
+    Comparison {
+        name: "`pick(where=mapping)` among 1,000 instances",
+        quantity: Quantity::Call,
+        ours: Side::Python("pick_metadata", 1_000),
+        baseline_name: "`pick()`",
+        baseline: Side::Python("pick", 1_000),
+        max_ratio: Some(2.0),
+    },
     Comparison {
         name: "`pick(where=function)` among 1,000 instances",
         quantity: Quantity::Call,

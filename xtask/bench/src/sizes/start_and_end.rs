@@ -23,6 +23,14 @@ pub(super) const COMPARISONS: &[Comparison] = &[
     program("a program that connects, gets a key and exits", "program", 0.8),
     program("…, with asyncio", "program_asyncio", 1.15),
     Comparison {
+        name: "a program that reads a file of 20 values",
+        quantity: Quantity::Call,
+        ours: Side::Program(None, "program_file", 20),
+        baseline_name: "PyYAML's C loader",
+        baseline: Side::Program(None, "program_pyyaml", 20),
+        max_ratio: Some(1.3),
+    },
+    Comparison {
         name: "an event for a handler of asyncio",
         quantity: Quantity::Change,
         ours: Side::Program(None, "events_asyncio", 1_000),
