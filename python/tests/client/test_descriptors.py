@@ -42,6 +42,20 @@ async def main():
         return client, watch, await client.lock("k")
 kept = asyncio.run(main())
 """,
+    "a handler that still runs in a stopped loop": """
+async def main():
+    client, called = await aio.Client(ENDPOINT, prefix=PREFIX), asyncio.Event()
+    subscription = client.kv.watch(client.key("k"), lambda _: called.set() or asyncio.Future())
+    await called.wait()
+    await client.close()
+    return subscription
+async def close_unused():
+    await (await aio.Client(ENDPOINT)).close()
+loop = asyncio.new_event_loop()
+loop.run_until_complete(close_unused())
+before |= descriptors()  # those of the loop
+kept = loop.run_until_complete(main())
+""",
     "file": """
 manager = config.Manager("app", {"port": 1}, path=FOLDER, save_defaults=True)
 manager.read()

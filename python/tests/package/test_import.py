@@ -33,6 +33,13 @@ def test_a_client_needs_no_slow_module():
     assert "asyncio" not in run_python(program.format("etcd3"))
 
 
+def test_the_manager_of_a_file_loads_no_client(tmp_path):
+    (tmp_path / "shop.yaml").write_text("port: 2")
+    read = f"config.Manager('shop', {{'port': 1}}, path={str(tmp_path)!r}).read()"
+    loaded = run_python(f"import sys; from gocore_etcd import config; {read}; print(*sys.modules)")
+    assert {"gocore_etcd.client", "gocore_etcd.lock"}.isdisjoint(loaded)
+
+
 def test_asyncio_imports_the_manager_of_settings_at_its_first_use():
     run_python("""
 import sys
