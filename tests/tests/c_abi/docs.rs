@@ -78,11 +78,8 @@ fn exactly_the_functions_block_that_say_so() {
         let blocks = (has("timeout_ms") && !has("callback")) || function.name == "gocore_etcd_client_connect";
         assert_eq!(threads.contains("blocks"), blocks, "{}: {threads}", function.name);
         assert!(!(blocks && threads.contains("never waits")), "{}: {threads}", function.name);
-        assert!(
-            blocks || !has_own_contract(function) || threads.contains("never waits"),
-            "{}: {threads}",
-            function.name
-        );
+        let says_no_wait = threads.contains("never waits") || threads.contains("waits only for the first read");
+        assert!(blocks || !has_own_contract(function) || says_no_wait, "{}: {threads}", function.name);
         let documented = function.doc.contains("`timeout_ms`") || function.doc.contains("parameters are those of");
         let needs_it = has("timeout_ms") && has_own_contract(function);
         assert!(documented || !needs_it, "{}: what its timeout means", function.name);
