@@ -34,8 +34,8 @@ async fn the_version_increases_at_the_first_read_and_when_the_instances_change()
     assert_eq!((updater.state().progress.version, updater.state().progress.revision), (2, 7));
 }
 
-#[test]
-fn a_permission_error_lasts_until_the_next_snapshot() {
+#[tokio::test]
+async fn a_permission_error_lasts_until_the_next_snapshot() {
     let mut updater = updater();
     updater.update(Err(Error::new(ErrorKind::PermissionDenied, "x")), at(6)).await;
     assert!(updater.state().progress.denial.is_some());
