@@ -5,8 +5,8 @@ import time
 
 import pytest
 
-from gocore_etcd import Client, Descriptor, UnavailableError, aio
-from support.helpers import Proxy
+from gocore_etcd import Client, Descriptor, PermissionDeniedError, UnavailableError, aio
+from support.helpers import Proxy, enable_auth
 
 KEY_GETTERS = [len, lambda view: view.get("/k"), lambda view: "/k" in view, lambda view: view.list()]
 
@@ -64,3 +64,12 @@ def test_the_views_of_a_lazy_client_are_empty(endpoint):
     with Client(proxy.endpoint, lazy=True, request_timeout=600) as client:
         assert (len(client.kv.view("/k")), client.service_view("cart").instances()) == (0, [])
         proxy.resume()
+
+
+def test_the_denied_view_of_a_lazy_client_does_not_say_that_a_key_is_absent(etcd):
+    enable_auth(etcd.endpoint, "few", "secret", "/mine/")
+    with Client(etcd.endpoint, username="few", password="secret", lazy=True) as client:
+        view = client.kv.view("/k")
+        for call in [lambda view: view.wait_synced(timeout=60), *KEY_GETTERS]:
+            with pytest.raises(PermissionDeniedError):
+                call(view)
