@@ -57,6 +57,7 @@ async fn a_dry_run_and_two_versions_show_their_difference() {
     assert!(!versions.contains("banner") && !versions.contains("hush"), "{versions}");
     shell.config(&["diff", "app", "--from", "2", "--version", "2"], 0).await;
     shell.config(&["diff", "app", "--from", "9", "--version", "2"], 66).await;
+    assert!(shell.config(&["diff", "app", "app.yaml", "--from", "1"], 64).await.err.contains("cannot be used with"));
 }
 
 #[tokio::test]
