@@ -3,12 +3,13 @@
 import asyncio
 import json
 import tomllib
+import traceback
 from dataclasses import dataclass, field, replace
 from datetime import date
 
 import pytest
 
-from gocore_etcd import FileSource, InvalidArgumentError, ReadOnlyError, aio, config
+from gocore_etcd import FileSource, InvalidArgumentError, MalformedError, ReadOnlyError, aio, config
 from support.async_adapter import each_api
 
 
@@ -73,6 +74,14 @@ def test_a_mounted_secret_applies_and_is_never_stored(make_manager, config_dir, 
     assert updated.bank == Bank("b", "007")
     assert "007" not in config_dir.file.read_text()
     assert make_manager(Shop(), overlays=[FileSource.secrets(mount / "none", optional=True)]).read().bank.seed == ""
+
+
+def test_a_validator_that_quotes_a_mounted_secret_does_not_show_it(tmp_path, caplog):
+    (tmp_path / "bank_seed").write_text("hush-hush\n")
+    manager = config.Manager("app", Shop, source=FileSource.secrets(tmp_path), validate=lambda it: int(it.bank.seed))
+    with pytest.raises(MalformedError, match=r"invalid literal .* '\*\*\*'") as raised:
+        manager.read()
+    assert "hush" not in "".join(traceback.format_exception(raised.value)) + caplog.text
 
 
 def test_a_directory_of_secrets_is_only_read(tmp_path):
