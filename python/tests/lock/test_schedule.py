@@ -209,3 +209,16 @@ def test_wrong_arguments_are_refused_before_the_first_due_time(client):
     for args, kwargs in [((), {}), ((1,), {"day": 1}), ((), {"day": 1, "week": 2})]:
         with pytest.raises(TypeError, match="these arguments"):
             report(*args, **kwargs)
+
+
+def test_a_failure_that_the_work_records_itself_is_logged(client, start, until, caplog):
+    start(client.run_on_schedule("report", every=LONG)(lambda run: run.fail("disk full")))
+    until(lambda: "disk full" in caplog.text)
+    assert [record.levelno for record in caplog.records if "disk full" in record.getMessage()] == [logging.ERROR]
+
+
+def test_a_run_that_was_interrupted_before_the_start_gives_the_metric_0(client, other_client, start, until):
+    other_client.once("report", every=LONG)
+    until(lambda: not other_client.contenders("report"))
+    start(client.run_on_schedule("report", every=LONG)(lambda _: None))
+    until(lambda: '/jobs/report"} 0' in client.metrics())
