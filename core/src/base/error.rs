@@ -127,8 +127,8 @@ pub(crate) fn panic_message(panic: &(dyn std::any::Any + Send)) -> &str {
 
 /// Why an operation failed. Cheap to clone, because several callers may get the same error.
 ///
-/// The library adds no secrets, but quotes what your own code reports. See "Secrets" in `docs/errors.md`. A message
-/// is one line, in which control characters are escaped.
+/// The library adds no secrets, but quotes what your own code reports. See "Secrets" in `docs/reference/errors.md`. A
+/// message is one line, in which control characters are escaped.
 ///
 /// The message of an error includes that of its cause. [`source`](StdError::source) therefore returns the cause of that
 /// cause, as [`std::io::Error`] does. So printing the whole chain, as `anyhow` does, prints each cause once.

@@ -1,4 +1,5 @@
-//! What a watching manager reports about the document of one source. No I/O. docs/storage-format.md has the format.
+//! What a watching manager reports about the document of one source. No I/O. docs/reference/storage-format.md has the
+//! format.
 
 use std::sync::Arc;
 use std::sync::atomic::AtomicBool;

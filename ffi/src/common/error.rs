@@ -97,7 +97,8 @@ pub struct gocore_etcd_error {
 
 impl From<Error> for gocore_etcd_error {
     fn from(error: Error) -> Self {
-        // A missing value is an ordinary answer. Its message is rarely read, and takes longer than looking up a setting.
+        // A missing value is an ordinary answer. Its message is rarely read, and takes longer than looking up a
+        // setting.
         let message = if error.kind() == ErrorKind::NotFound { OnceLock::new() } else { message_of(&error).into() };
         Self { error, message }
     }
@@ -129,7 +130,7 @@ pub extern "C" fn gocore_etcd_error_status(error: *const gocore_etcd_error) -> g
 }
 
 /// A human-readable message, with the operation, the kind, the key and the cause. The library adds no secrets, but
-/// quotes what your own code reports. See "Secrets" in docs/errors.md.
+/// quotes what your own code reports. See "Secrets" in docs/reference/errors.md.
 ///
 /// Ownership: a UTF-8 string that lives as long as `error`.
 #[unsafe(no_mangle)]

@@ -176,7 +176,7 @@ fn the_library_exports_what_the_header_declares_and_needs_only_the_system() {
 
 #[test]
 fn the_programs_in_other_languages_load_the_library_of_this_version() {
-    let page = std::fs::read_to_string(root().join("docs/other-languages.md")).expect("the page");
+    let page = std::fs::read_to_string(root().join("docs/reference/other-languages.md")).expect("the page");
     let names: Vec<_> = page.split('"').filter(|text| text.starts_with("libgocore_etcd.so.")).collect();
     assert_eq!(names, [soname(), soname()], "Node.js and Java");
 }

@@ -1,4 +1,5 @@
-//! The table of limits in docs/errors.md. `limits.rs` tests that of a request, and a unit test that of the cache.
+//! The table of limits in docs/reference/errors.md. `limits.rs` tests that of a request, and a unit test that of the
+//! cache.
 
 use std::time::Duration;
 

@@ -81,7 +81,9 @@ fn php() -> Command {
 
 /// Runs the page's program in this language, with the test's server and header, and then with an invalid endpoint.
 async fn check_example(language: &str, file: &str, runtime: &mut Command) {
-    let [block] = &documents::blocks_of("docs/other-languages.md", language)[..] else { panic!("one program") };
+    let [block] = &documents::blocks_of("docs/reference/other-languages.md", language)[..] else {
+        panic!("one program")
+    };
     let code = block.code.replace("/usr/include", &workspace().join("include").to_string_lossy());
     assert!(code.contains("127.0.0.1:2379"), "{code}");
     library();

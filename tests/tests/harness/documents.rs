@@ -178,7 +178,7 @@ fn cargo_install_is_always_shown_with_locked() {
 
 #[test]
 fn the_page_on_errors_has_every_kind_once() {
-    let page = prose(Path::new("docs/errors.md"));
+    let page = prose(Path::new("docs/reference/errors.md"));
     for kind in ErrorKind::ALL {
         assert_eq!(page.matches(&format!("\n| {kind:?} | ")).count(), 1, "{kind:?}");
     }

@@ -1,5 +1,5 @@
 //! `cargo xtask bench --failures`: what this library and others do when something fails. It prints the table of
-//! `docs/comparison.md`.
+//! `docs/reference/comparison.md`.
 //!
 //! - [`libraries`]: the compared libraries
 //! - [`program`]: a process that uses one of them

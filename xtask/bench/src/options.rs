@@ -137,7 +137,7 @@ pub(crate) struct GoOptions {
 #[derive(clap::Args)]
 #[group(id = "failure_options", requires = "failures", multiple = true, conflicts_with_all = SPEED_OPTIONS)]
 pub(crate) struct FailureOptions {
-    /// Show only what this library and others do when something fails: the table of docs/comparison.md
+    /// Show only what this library and others do when something fails: the table of docs/reference/comparison.md
     #[arg(long = "failures", id = "failures")]
     pub(crate) is_selected: bool,
     /// With --failures: how often each situation is run

@@ -141,7 +141,7 @@ def test_links_into_the_repository_lead_to_the_reference_or_to_a_copy(write, tmp
 
 def test_a_heading_that_the_reference_cites_is_a_link():
     link = '<p>See <a href="../../errors.html#one-owner-at-a-time">One owner at a time</a>.</p>'
-    for page in ["docs/errors.md", "<code>docs/errors.md</code>"]:
+    for page in ["docs/reference/errors.md", "<code>docs/reference/errors.md</code>"]:
         assert links.link_citations(f'<p>See "One owner\nat a time" in {page}.</p>', "reference/c/lock.md") == link
 
 

@@ -3,7 +3,7 @@
 //! `copy.rs` converts the stored keys to one value, and `log.rs` decides what a save adds and prunes; neither does I/O.
 //! `record.rs` saves, `conditions.rs` has the saves that depend on a version, and `target.rs` reads what
 //! a rollback stores. `created_maps.rs` tells `unset` which maps come from a `set`.
-//! docs/storage-format.md has the format.
+//! docs/reference/storage-format.md has the format.
 //!
 //! Each version has an entry in the log, with its metadata, and a copy of the keys and values that were stored.
 

@@ -34,7 +34,7 @@ fn a_row_shows_each_outcome_with_its_libraries_runs_and_times() {
 
 #[test]
 fn the_manual_has_the_situations_and_the_versions_that_are_compared() {
-    let page = fs::read_to_string(workspace().join("docs/comparison.md")).unwrap();
+    let page = fs::read_to_string(workspace().join("docs/reference/comparison.md")).unwrap();
     let (_, rows) = page.split_once(&table::head(&COLUMNS)).expect("the head of the table");
     let titles: Vec<_> = rows.lines().map_while(|row| row.strip_prefix("| ")?.split(" | ").next()).collect();
     assert_eq!(titles, SITUATIONS.map(|situation| situation.title));
