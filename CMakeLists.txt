@@ -71,7 +71,7 @@ else()
   set(loaded_name "${soname}")
 endif()
 
-file(GLOB_RECURSE sources CONFIGURE_DEPENDS core/src/* ffi/* include/* xtask/src/* xtask/release/src/*)
+file(GLOB_RECURSE sources CONFIGURE_DEPENDS core/* ffi/* include/* xtask/src/* xtask/release/src/*)
 add_custom_command(
   OUTPUT "${shared}" "${prefix}/lib/${soname}" "${static}"
   COMMAND "${CMAKE_COMMAND}" -E env "CARGO_TARGET_DIR=${PROJECT_BINARY_DIR}/target"

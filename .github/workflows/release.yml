@@ -39,7 +39,7 @@ jobs:
       - name: Check what the registries will get
         run: |
           pipx run twine check target/artifacts/gocore_etcd*.whl
-          cargo publish --dry-run --locked --allow-dirty --package gocore-etcd-core
+          cargo publish --dry-run --locked --allow-dirty --package 'gocore-etcd-core*'
       - uses: actions/upload-artifact@v6
         with:
           name: linux
@@ -133,9 +133,11 @@ jobs:
       - uses: actions/checkout@v6
       - uses: ./.github/actions/setup
       - run: tools/set-repository "$GITHUB_SERVER_URL/$GITHUB_REPOSITORY"
-      - name: Publish the crate, unless an earlier run has
+      - name: Publish each crate, unless an earlier run has
         run: |
-          (cd "$RUNNER_TEMP" && cargo info "gocore-etcd-core@${GITHUB_REF_NAME#v}") ||
-            cargo publish --locked --allow-dirty --package gocore-etcd-core
+          for crate in gocore-etcd-core-common gocore-etcd-core-settings gocore-etcd-core; do
+            (cd "$RUNNER_TEMP" && cargo info "$crate@${GITHUB_REF_NAME#v}") ||
+              cargo publish --locked --allow-dirty --package "$crate"
+          done
         env:
           CARGO_REGISTRY_TOKEN: ${{ secrets.CARGO_REGISTRY_TOKEN }}

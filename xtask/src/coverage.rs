@@ -17,7 +17,7 @@ use crate::etcd::Etcd;
 use crate::run::run_command;
 
 /// The sources that are reported.
-const SOURCES: [&str; 4] = ["core/src", "ffi/src", "python/src", "cli/src"];
+const SOURCES: [&str; 6] = ["core/src", "core/common/src", "core/settings/src", "ffi/src", "python/src", "cli/src"];
 /// The unit tests among them.
 const UNIT_TESTS: &str = r"/src/(.*/)?tests(\.rs$|/)";
 

@@ -6,8 +6,10 @@ use std::process::Command;
 use gocore_etcd_release::paths::workspace;
 
 const ADDRESS: &str = "https://git.example/owner/name";
-const CHANGED: [&str; 10] = [
+const CHANGED: [&str; 12] = [
     "core/Cargo.toml",
+    "core/common/Cargo.toml",
+    "core/settings/Cargo.toml",
     "xtask/release/Cargo.toml",
     "python/pyproject.toml",
     "xtask/docs/mkdocs.yml",

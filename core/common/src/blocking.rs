@@ -14,12 +14,12 @@ use std::{io, thread};
 use once_cell::race::OnceRef;
 use tokio::sync::{Semaphore, oneshot};
 
-use crate::base::error::{Error, ErrorKind};
-use crate::base::sync::locked;
-use crate::base::time::{Backoff, Deadline};
+use crate::error::{Error, ErrorKind};
+use crate::sync::locked;
+use crate::time::{Backoff, Deadline};
 
 /// Further work waits, so that a file system that hangs cannot take all threads of the machine. As in tokio.
-pub(crate) const MAX_THREADS: usize = 512;
+pub const MAX_THREADS: usize = 512;
 
 /// How long [`run`] tries to start a thread. It is short, because a handshake or a login can continue with what it has
 /// read before.
@@ -39,7 +39,8 @@ pub enum Failure {
 }
 
 impl Failure {
-    pub(crate) fn into_error(self, op: &'static str) -> Error {
+    /// As an error of the operation `op`.
+    pub fn into_error(self, op: &'static str) -> Error {
         match self {
             Self::NoThread(_) => Error::new(ErrorKind::ResourceExhausted, op).with_retryable(true),
             Self::Panicked => Error::new(ErrorKind::Internal, op),
@@ -104,7 +105,7 @@ pub async fn look_up(authority: &str) -> io::Result<Vec<SocketAddr>> {
 }
 
 /// Starts a thread that lives longer than one piece of work.
-pub(crate) fn start_thread(name: &str, work: impl FnOnce() + Send + 'static) -> io::Result<()> {
+pub fn start_thread(name: &str, work: impl FnOnce() + Send + 'static) -> io::Result<()> {
     (threads().start)(name, Box::new(work))
 }
 
@@ -112,18 +113,18 @@ type Job = Box<dyn FnOnce() + Send>;
 
 /// How threads are started and counted. Programs in C and Python need more than the default: they handle signals, fork,
 /// and expect no thread after their last client.
-pub(crate) struct Threads {
-    pub(crate) start: fn(&str, Job) -> io::Result<()>,
+pub struct Threads {
+    /// Starts a thread with this name.
+    pub start: fn(&str, Job) -> io::Result<()>,
     /// The [`MAX_THREADS`] permits of this process.
-    pub(crate) permits: fn() -> &'static Semaphore,
+    pub permits: fn() -> &'static Semaphore,
 }
 
 static INSTALLED: OnceRef<'static, Threads> = OnceRef::new();
 
-#[cfg(feature = "bridge")]
 impl Threads {
     /// Replaces the default. Only the first call has an effect.
-    pub(crate) fn install(&'static self) {
+    pub fn install(&'static self) {
         INSTALLED.get_or_init(|| self);
     }
 }

@@ -15,8 +15,8 @@ pub enum Encoding {
     Utf16Be,
 }
 
-/// Appends the text of `bytes` to `text`, without the byte-order mark. `text` grows only once, so it leaves no copy of a
-/// secret in freed memory.
+/// Appends the text of `bytes` to `text`, without the byte-order mark. `text` grows only once, so it leaves no copy of
+/// a secret in freed memory.
 ///
 /// # Errors
 /// What the bytes are not, and the cure. `text` then ends before the first invalid byte.
@@ -49,7 +49,7 @@ fn push_utf16(bytes: &[u8], unit: fn([u8; 2]) -> u16, text: &mut String) -> Resu
 
 impl Encoding {
     /// The bytes of a file with this text.
-    pub(crate) fn encode(self, text: &str) -> Vec<u8> {
+    pub fn encode(self, text: &str) -> Vec<u8> {
         let marked = || format!("{BYTE_ORDER_MARK}{text}");
         match self {
             Self::Utf8 => text.into(),

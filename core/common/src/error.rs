@@ -10,7 +10,7 @@ use std::sync::Arc;
 
 use super::escape::escape;
 
-pub(crate) mod outage;
+pub mod outage;
 
 /// The result type of this crate.
 pub type Result<T, E = Error> = std::result::Result<T, E>;
@@ -120,7 +120,7 @@ impl fmt::Display for ErrorKind {
 }
 
 /// The message of a panic that was caught.
-pub(crate) fn panic_message(panic: &(dyn std::any::Any + Send)) -> &str {
+pub fn panic_message(panic: &(dyn std::any::Any + Send)) -> &str {
     let text = panic.downcast_ref::<&str>().copied().or_else(|| panic.downcast_ref::<String>().map(String::as_str));
     text.unwrap_or("no message")
 }
@@ -146,13 +146,12 @@ struct Repr {
     is_outage: bool,
     compact_revision: Option<i64>,
     /// For Closed: the id of the client whose closing is the reason. 0 if that is unknown.
-    #[cfg(feature = "bridge")]
     closed_client: usize,
     source: Option<Arc<dyn StdError + Send + Sync>>,
 }
 
 impl Error {
-    /// Creates an error of this kind in this operation, for example in a [`Source`](crate::config::Source) of your own.
+    /// Creates an error of this kind in this operation, for example in a `Source` of your own.
     /// `Unavailable` and `DeadlineExceeded` are retryable unless [`Error::with_retryable`] changes that.
     pub fn new(kind: ErrorKind, op: &'static str) -> Self {
         let retryable = matches!(kind, ErrorKind::Unavailable | ErrorKind::DeadlineExceeded);
@@ -166,29 +165,30 @@ impl Error {
             maybe_applied: false,
             is_outage: false,
             compact_revision,
-            #[cfg(feature = "bridge")]
             closed_client: 0,
             source,
         }))
     }
 
     /// An `InvalidArgument` error. `argument` is the argument's name as the caller knows it.
-    pub(crate) fn invalid(op: &'static str, argument: &str, why: impl fmt::Display) -> Self {
+    #[doc(hidden)]
+    pub fn invalid(op: &'static str, argument: &str, why: impl fmt::Display) -> Self {
         Self::new(ErrorKind::InvalidArgument, op).with_detail(format!("{argument}: {why}"))
     }
 
-    pub(crate) fn closed(op: &'static str) -> Self {
+    #[doc(hidden)]
+    pub fn closed(op: &'static str) -> Self {
         Self::new(ErrorKind::Closed, op).with_detail("the client was closed")
     }
 
-    #[cfg(feature = "bridge")]
-    pub(crate) fn with_closed_client(mut self, id: usize) -> Self {
+    #[doc(hidden)]
+    pub fn with_closed_client(mut self, id: usize) -> Self {
         self.0.closed_client = id;
         self
     }
 
-    #[cfg(feature = "bridge")]
-    pub(crate) fn closed_client(&self) -> Option<usize> {
+    #[doc(hidden)]
+    pub fn closed_client(&self) -> Option<usize> {
         Some(self.0.closed_client).filter(|id| *id != 0)
     }
 
@@ -198,18 +198,21 @@ impl Error {
         self
     }
 
-    pub(crate) fn without_key(mut self) -> Self {
+    #[doc(hidden)]
+    pub fn without_key(mut self) -> Self {
         self.0.key = None;
         self
     }
 
     /// Sets the key if there is none yet. A key that an inner layer has set is more specific.
-    pub(crate) fn with_key_if_missing(self, key: impl AsRef<[u8]>) -> Self {
+    #[doc(hidden)]
+    pub fn with_key_if_missing(self, key: impl AsRef<[u8]>) -> Self {
         if self.0.key.is_some() || key.as_ref().is_empty() { self } else { self.with_key(key) }
     }
 
     /// Sets the operation that the user called, instead of the request that failed.
-    pub(crate) fn with_op(mut self, op: &'static str) -> Self {
+    #[doc(hidden)]
+    pub fn with_op(mut self, op: &'static str) -> Self {
         self.0.op = op;
         self
     }
@@ -221,7 +224,8 @@ impl Error {
     }
 
     /// Adds to the human-readable reason.
-    pub(crate) fn append_detail(mut self, addition: &str) -> Self {
+    #[doc(hidden)]
+    pub fn append_detail(mut self, addition: &str) -> Self {
         let detail = self.0.detail.take().map(|detail| detail + "; ").unwrap_or_default();
         self.with_detail(detail + addition)
     }
@@ -244,12 +248,13 @@ impl Error {
         self
     }
 
-    pub(crate) fn with_compact_revision(mut self, revision: i64) -> Self {
+    #[doc(hidden)]
+    pub fn with_compact_revision(mut self, revision: i64) -> Self {
         self.0.compact_revision = Some(revision);
         self
     }
 
-    /// For the Compacted error that ends a [lossless](crate::WatchOptions::lossless) watch: a revision at which a new
+    /// For the Compacted error that ends a watch with `WatchOptions::lossless`: a revision at which a new
     /// watch can start. After a compaction it is the oldest one that etcd still has, and after a restore the current
     /// one of the restored store. None for all other errors.
     pub fn compact_revision(&self) -> Option<i64> {
@@ -272,13 +277,14 @@ impl Error {
     }
 
     /// The human-readable reason, if there is one.
-    #[cfg(feature = "bridge")]
-    pub(crate) fn detail(&self) -> Option<&str> {
+    #[doc(hidden)]
+    pub fn detail(&self) -> Option<&str> {
         self.0.detail.as_deref()
     }
 
     /// The message of the cause, if there is one.
-    pub(crate) fn source_message(&self) -> Option<String> {
+    #[doc(hidden)]
+    pub fn source_message(&self) -> Option<String> {
         self.0.source.as_ref().map(ToString::to_string)
     }
 
@@ -308,7 +314,7 @@ impl Error {
 
 /// Converts a key to a printable string. It is escaped and shortened, because keys may contain any bytes and may be
 /// long. A byte that is not UTF-8 is shown as `\xfe`.
-pub(crate) fn printable(key: &[u8]) -> String {
+pub fn printable(key: &[u8]) -> String {
     const MAX: usize = 200;
     let units = key.utf8_chunks().flat_map(|it| it.valid().chars().map(Ok).chain(it.invalid().iter().map(Err)));
     let mut text = String::new();

@@ -9,7 +9,7 @@ pub fn escape(text: impl Display) -> String {
 }
 
 /// What [`escape`] writes for one character. Needs no memory from the heap.
-pub(crate) fn escape_char(c: char) -> impl Iterator<Item = char> {
+pub fn escape_char(c: char) -> impl Iterator<Item = char> {
     let escaped = is_control(c).then(|| c.escape_default());
     let unchanged = escaped.is_none().then_some(c);
     escaped.into_iter().flatten().chain(unchanged)

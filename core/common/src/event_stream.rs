@@ -8,15 +8,15 @@ use std::task::{Context, Poll};
 use futures_core::{FusedStream, Stream};
 use futures_util::stream::{BoxStream, Fuse, StreamExt, unfold};
 
-use crate::base::error::{ErrorKind, Result};
-use crate::base::sync::locked;
+use crate::error::{ErrorKind, Result};
+use crate::sync::locked;
 
 /// What `into_stream` returns: the results of a watch's `next`, as a [`Stream`] that is `Send` and `Unpin`.
 ///
-/// It ends when the client is closed, without the error Closed, and after the error Compacted of a lossless watch. After
-/// any other error it continues. No item is lost if the future that waits for it is dropped.
+/// It ends when the client is closed, without the error Closed, and after the error Compacted of a lossless watch.
+/// After any other error it continues. No item is lost if the future that waits for it is dropped.
 ///
-/// The stream of a [manager's changes](crate::config::ManagerChanges) ends only when the manager is dropped or reset,
+/// The stream of `ManagerChanges` ends only when the manager is dropped or reset,
 /// because its sources need not have a client.
 ///
 /// # Examples
@@ -39,7 +39,8 @@ pub struct EventStream<T>(
 
 impl<T: 'static> EventStream<T> {
     /// The results of `next` until the first None. `next` also gives `source` back.
-    pub(crate) fn new<S, F>(source: S, next: fn(S) -> F) -> Self
+    #[doc(hidden)]
+    pub fn new<S, F>(source: S, next: fn(S) -> F) -> Self
     where
         S: Send + 'static,
         F: Future<Output = Option<(T, S)>> + Send + 'static,
@@ -50,7 +51,8 @@ impl<T: 'static> EventStream<T> {
 
 impl<T: 'static> EventStream<Result<T>> {
     /// The results of `next` until an error says that no other follows. `next` also gives `source` back.
-    pub(crate) fn of_results<S, F>(source: S, next: fn(S) -> F) -> Self
+    #[doc(hidden)]
+    pub fn of_results<S, F>(source: S, next: fn(S) -> F) -> Self
     where
         S: Send + 'static,
         F: Future<Output = (Result<T>, S)> + Send + 'static,

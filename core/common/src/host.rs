@@ -1,7 +1,7 @@
 //! The machine that this process runs on.
 
 /// Its name, as `hostname` prints it.
-pub(crate) fn name() -> String {
+pub fn name() -> String {
     rustix::system::uname().nodename().to_string_lossy().trim().to_owned()
 }
 

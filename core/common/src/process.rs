@@ -6,8 +6,8 @@ use std::time::{Duration, SystemTime};
 
 use serde::{Deserialize, Serialize};
 
-use crate::base::host;
-use crate::base::time::{MAX_UNIX_SECONDS, unix_seconds};
+use crate::host;
+use crate::time::{MAX_UNIX_SECONDS, unix_seconds};
 
 static PROGRAM_NAME: OnceLock<String> = OnceLock::new();
 
@@ -20,17 +20,20 @@ pub fn set_program_name(name: String) {
 /// A process that uses this library.
 #[derive(Clone, Debug, Default, Deserialize, Serialize)]
 #[serde(default)]
-pub(crate) struct Process {
-    pub(crate) host: String,
-    pub(crate) pid: u32,
-    pub(crate) program: String,
+pub struct Process {
+    /// The name of its machine.
+    pub host: String,
+    /// Its id on that machine.
+    pub pid: u32,
+    /// The name of its executable, or that of [`set_program_name`].
+    pub program: String,
     /// When the record was made, in seconds since 1970.
     since: u64,
 }
 
 impl Process {
     /// This process.
-    pub(crate) fn current() -> Self {
+    pub fn current() -> Self {
         let program = PROGRAM_NAME.get().cloned().unwrap_or_else(|| {
             let path = std::env::current_exe().unwrap_or_default();
             path.file_name().unwrap_or_default().to_string_lossy().into_owned()
@@ -41,7 +44,7 @@ impl Process {
     }
 
     /// When the record was made. None if it has no valid time.
-    pub(crate) fn since(&self) -> Option<SystemTime> {
+    pub fn since(&self) -> Option<SystemTime> {
         (1..MAX_UNIX_SECONDS).contains(&self.since).then(|| SystemTime::UNIX_EPOCH + Duration::from_secs(self.since))
     }
 }

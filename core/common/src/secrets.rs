@@ -45,7 +45,7 @@ pub fn is_secret_name(name: &str) -> bool {
 }
 
 /// Whether all strings in a map or list of this name are secrets, as in `tokens`.
-pub(crate) fn is_name_of_secrets(name: &str) -> bool {
+pub fn is_name_of_secrets(name: &str) -> bool {
     letters(name).strip_suffix('s').is_some_and(is_singular)
 }
 
@@ -54,13 +54,13 @@ fn is_singular(letters: &str) -> bool {
 }
 
 /// Whether a secret may follow this text, which ends with a name.
-pub(crate) fn may_precede_secret(text: &str) -> bool {
+pub fn may_precede_secret(text: &str) -> bool {
     let letters = letters(text);
     is_singular(&letters) || ends_with_any(&letters, &SUSPECT_ENDINGS)
 }
 
 /// Whether the value at this path may be a secret.
-pub(crate) fn may_lead_to_secret(path: &str) -> bool {
+pub fn may_lead_to_secret(path: &str) -> bool {
     let letters = letters(path);
     may_precede_secret(path) || SUSPECT_PARTS.iter().any(|part| letters.contains(part))
 }
@@ -111,7 +111,7 @@ pub fn contains_password(string: &str) -> bool {
 }
 
 /// Whether the string may contain a password: `user:password@host`, `?token=…`, `host=db password=…`.
-pub(crate) fn may_contain_password(string: &str) -> bool {
+pub fn may_contain_password(string: &str) -> bool {
     string.contains(['@', '='])
 }
 

@@ -1,12 +1,16 @@
 //! How old the known state of something watched may be. Every `age()`, the status and the metrics read it here.
 
+mod last_poll;
+mod stalls;
+
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use super::last_poll::LastPoll;
-use super::stalls::{CATCH_UP_TIME, StallFlag};
-use crate::base::sync::locked;
-use crate::base::time::SuspendAwareInstant;
+pub use self::last_poll::LastPoll;
+use self::stalls::CATCH_UP_TIME;
+pub use self::stalls::{StallFlag, Stalls};
+use crate::sync::locked;
+use crate::time::SuspendAwareInstant;
 
 /// The staleness of the state that the consumer of a watch has. Clones share it, and any thread may read it.
 ///
@@ -17,86 +21,89 @@ pub struct Staleness(Arc<Mutex<State>>);
 
 impl Staleness {
     /// For a watch that is not connected yet.
-    pub(super) fn new(needs_snapshot: bool) -> Self {
+    pub fn new(needs_snapshot: bool) -> Self {
         Self(Arc::new(Mutex::new(State::new(needs_snapshot, SuspendAwareInstant::now()))))
     }
 
-    #[cfg(test)]
-    pub(crate) fn behind_since(since: SuspendAwareInstant) -> Self {
+    /// For tests: a watch that has been disconnected since then.
+    pub fn behind_since(since: SuspendAwareInstant) -> Self {
         Self(Arc::new(Mutex::new(State::new(/* needs_snapshot */ false, since))))
     }
 
     /// Whether changes arrive as they happen.
-    pub(crate) fn is_current(&self) -> bool {
+    pub fn is_current(&self) -> bool {
         locked(&self.0).is_current()
     }
 
     /// For how long changes may have been missed. Zero while the state is current and the task of its stream runs.
-    pub(crate) fn age(&self) -> Duration {
+    pub fn age(&self) -> Duration {
         locked(&self.0).age(SuspendAwareInstant::now())
     }
 
     /// As [`Staleness::age`], without the age of a state from the cache file. None while the state is current.
-    pub(crate) fn age_excluding_cache(&self) -> Option<Duration> {
+    pub fn age_excluding_cache(&self) -> Option<Duration> {
         let state = locked(&self.0);
         (!state.is_current()).then(|| state.since.elapsed())
     }
 
     /// Whether the consumer has a state from etcd, and not one from the cache or none.
-    pub(crate) fn has_snapshot(&self) -> bool {
+    pub fn has_snapshot(&self) -> bool {
         locked(&self.0).has_snapshot
     }
 
     /// The consumer starts with a state from the cache, which is `age` old.
-    pub(crate) fn start_from_cache(&self, age: Duration) {
+    pub fn start_from_cache(&self, age: Duration) {
         locked(&self.0).start_from_cache(age, SuspendAwareInstant::now());
     }
 
     /// The consumer has applied the last snapshot that it received. Has no effect if there is none to apply.
-    pub(crate) fn snapshot_applied(&self) {
+    pub fn snapshot_applied(&self) {
         locked(&self.0).snapshot_applied();
     }
 
-    pub(super) fn snapshot_delivered(&self, requested_at: SuspendAwareInstant) {
+    /// The consumer has received a snapshot, and has yet to apply it.
+    pub fn snapshot_delivered(&self, requested_at: SuspendAwareInstant) {
         locked(&self.0).snapshot = SnapshotState::Delivered(requested_at);
     }
 
-    pub(super) fn snapshot_needed(&self) {
+    /// The state is not current until the consumer has applied another snapshot.
+    pub fn snapshot_needed(&self) {
         let mut state = locked(&self.0);
         state.mark_stale(SuspendAwareInstant::now());
         state.snapshot = SnapshotState::Needed;
     }
 
     /// The earliest time at which a change that arrives now may have happened.
-    pub(super) fn earliest_change(&self) -> SuspendAwareInstant {
+    pub fn earliest_change(&self) -> SuspendAwareInstant {
         locked(&self.0).earliest_change(SuspendAwareInstant::now())
     }
 
     /// As [`Staleness::snapshot_needed`], because changes since this time were discarded before the consumer took them.
-    pub(super) fn changes_discarded(&self, since: SuspendAwareInstant) {
+    pub fn changes_discarded(&self, since: SuspendAwareInstant) {
         self.snapshot_needed();
         let mut state = locked(&self.0);
         state.since = state.since.min(since);
     }
 
     /// The watch is added to the stream with this task.
-    pub(super) fn follow(&self, last_poll: LastPoll, stall_flag: StallFlag) {
+    pub fn follow(&self, last_poll: LastPoll, stall_flag: StallFlag) {
         let mut state = locked(&self.0);
         state.last_poll = Some(last_poll);
         state.stall_flag = Some(stall_flag);
     }
 
     /// Whether the watch was disconnected, and has not been connected since. A new watch is neither.
-    pub(super) fn is_interrupted(&self) -> bool {
+    pub fn is_interrupted(&self) -> bool {
         locked(&self.0).is_interrupted
     }
 
-    pub(super) fn connected(&self) {
+    /// Changes arrive again.
+    pub fn connected(&self) {
         locked(&self.0).connected(SuspendAwareInstant::now);
     }
 
     /// Changes after `since` may be missing.
-    pub(super) fn disconnected(&self, since: SuspendAwareInstant) {
+    pub fn disconnected(&self, since: SuspendAwareInstant) {
         locked(&self.0).disconnected(since);
     }
 }

@@ -11,12 +11,12 @@ use tokio::time::Instant;
 
 /// A timer that fires later than this shows that this process gets too little CPU time. A timeout then says nothing
 /// about the peer.
-pub(crate) const MAX_TIMER_DELAY: Duration = Duration::from_millis(250);
+pub const MAX_TIMER_DELAY: Duration = Duration::from_millis(250);
 
 /// The point in time by which a call must have ended. It is absolute, so that connecting, retries and waiting all
 /// count.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Deadline(Option<Instant>);
+pub struct Deadline(Option<Instant>);
 
 tokio::task_local! {
     static CALLER_DEADLINE: Deadline;
@@ -25,31 +25,30 @@ tokio::task_local! {
 /// The deadline passed before the response came.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("deadline exceeded")]
-pub(crate) struct Elapsed;
+pub struct Elapsed;
 
 impl Deadline {
     /// No deadline, for calls that wait for other clients.
-    pub(crate) const NEVER: Deadline = Deadline(None);
+    pub const NEVER: Deadline = Deadline(None);
 
     /// The deadline that the caller has set for the current task with [`scope`](Self::scope), if any.
-    pub(crate) fn from_task_scope() -> Self {
+    pub fn from_task_scope() -> Self {
         CALLER_DEADLINE.try_with(|deadline| *deadline).unwrap_or(Self::NEVER)
     }
 
     /// Runs `work`, which can read this deadline and so return an error that says what it was waiting for. It does not
     /// end `work`.
-    #[cfg(feature = "bridge")]
-    pub(crate) fn scope<F: Future>(self, work: F) -> impl Future<Output = F::Output> {
+    pub fn scope<F: Future>(self, work: F) -> impl Future<Output = F::Output> {
         CALLER_DEADLINE.scope(self, work)
     }
 
     /// The deadline after `duration`. A duration that is too large for the clock means no deadline.
-    pub(crate) fn after(duration: Duration) -> Self {
+    pub fn after(duration: Duration) -> Self {
         Self(Instant::now().checked_add(duration))
     }
 
     /// The earlier of the two.
-    pub(crate) fn min(self, other: Deadline) -> Deadline {
+    pub fn min(self, other: Deadline) -> Deadline {
         match (self.0, other.0) {
             (Some(a), Some(b)) => Deadline(Some(a.min(b))),
             (a, b) => Deadline(a.or(b)),
@@ -57,11 +56,12 @@ impl Deadline {
     }
 
     /// The remaining time. None means no deadline; zero means that the deadline has passed.
-    pub(crate) fn remaining(self) -> Option<Duration> {
+    pub fn remaining(self) -> Option<Duration> {
         self.0.map(|at| at.saturating_duration_since(Instant::now()))
     }
 
-    pub(crate) fn has_passed(self) -> bool {
+    /// False if there is no deadline.
+    pub fn has_passed(self) -> bool {
         self.remaining().is_some_and(|left| left.is_zero())
     }
 
@@ -69,7 +69,7 @@ impl Deadline {
     ///
     /// # Cancel safety
     /// As safe as `future` itself, which is dropped at the deadline.
-    pub(crate) async fn run_within<F: Future>(self, future: F) -> Result<F::Output, Elapsed> {
+    pub async fn run_within<F: Future>(self, future: F) -> Result<F::Output, Elapsed> {
         match self.0 {
             Some(at) => tokio::time::timeout_at(at, future).await.map_err(|_| Elapsed),
             None => Ok(future.await),
@@ -77,7 +77,7 @@ impl Deadline {
     }
 
     /// Waits until the deadline. Never returns if there is none.
-    pub(crate) async fn wait_until_passed(self) {
+    pub async fn wait_until_passed(self) {
         match self.0 {
             Some(at) => tokio::time::sleep_until(at).await,
             None => std::future::pending().await,
@@ -87,15 +87,16 @@ impl Deadline {
 
 /// A point on CLOCK_BOOTTIME in nanoseconds: monotonic, and running while the machine is suspended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) struct SuspendAwareInstant(u64);
+pub struct SuspendAwareInstant(u64);
 
 impl SuspendAwareInstant {
     /// Before every reading of the clock.
-    pub(crate) const ZERO: SuspendAwareInstant = SuspendAwareInstant(0);
+    pub const ZERO: SuspendAwareInstant = SuspendAwareInstant(0);
     /// After every reading of the clock.
-    pub(crate) const NEVER: SuspendAwareInstant = SuspendAwareInstant(u64::MAX);
+    pub const NEVER: SuspendAwareInstant = SuspendAwareInstant(u64::MAX);
 
-    pub(crate) fn now() -> Self {
+    /// Reads the clock.
+    pub fn now() -> Self {
         let mut now = libc::timespec { tv_sec: 0, tv_nsec: 0 };
         // SAFETY: `now` is a valid timespec that the call fills; it is ours alone.
         let status = unsafe { libc::clock_gettime(CLOCK, &mut now) };
@@ -106,31 +107,33 @@ impl SuspendAwareInstant {
         SuspendAwareInstant((now.tv_sec as u64).saturating_mul(1_000_000_000).saturating_add(now.tv_nsec as u64))
     }
 
-    pub(crate) fn from_nanos(nanos: u64) -> Self {
+    /// The reverse of [`as_nanos`](Self::as_nanos).
+    pub fn from_nanos(nanos: u64) -> Self {
         SuspendAwareInstant(nanos)
     }
 
-    pub(crate) fn as_nanos(self) -> u64 {
+    /// The reading as a number, to be kept in an atomic.
+    pub fn as_nanos(self) -> u64 {
         self.0
     }
 
     /// `duration` later, saturating at the end of the clock.
-    pub(crate) fn plus(self, duration: Duration) -> Self {
+    pub fn plus(self, duration: Duration) -> Self {
         SuspendAwareInstant(self.0.saturating_add(u64::try_from(duration.as_nanos()).unwrap_or(u64::MAX)))
     }
 
     /// `duration` earlier, saturating at zero.
-    pub(crate) fn minus(self, duration: Duration) -> Self {
+    pub fn minus(self, duration: Duration) -> Self {
         SuspendAwareInstant(self.0.saturating_sub(u64::try_from(duration.as_nanos()).unwrap_or(u64::MAX)))
     }
 
     /// The time since then.
-    pub(crate) fn elapsed(self) -> Duration {
+    pub fn elapsed(self) -> Duration {
         SuspendAwareInstant::now().duration_since(self)
     }
 
     /// The time from `earlier` to this point; zero if `earlier` is later.
-    pub(crate) fn duration_since(self, earlier: SuspendAwareInstant) -> Duration {
+    pub fn duration_since(self, earlier: SuspendAwareInstant) -> Duration {
         Duration::from_nanos(self.0.saturating_sub(earlier.0))
     }
 }
@@ -145,7 +148,7 @@ const CLOCK: libc::clockid_t = libc::CLOCK_MONOTONIC;
 ///
 /// Timers stop while the machine is suspended, so this checks the clock at least once a second. After a suspension, it
 /// returns at most one second late. Code that must be exact compares [`SuspendAwareInstant::now`] itself.
-pub(crate) async fn sleep_until(at: SuspendAwareInstant) {
+pub async fn sleep_until(at: SuspendAwareInstant) {
     loop {
         let left = at.duration_since(SuspendAwareInstant::now());
         if left.is_zero() {
@@ -156,58 +159,59 @@ pub(crate) async fn sleep_until(at: SuspendAwareInstant) {
 }
 
 /// Varies `duration` by ±10 %, so that clients that started together do not send requests at the same time.
-pub(crate) fn jittered(duration: Duration) -> Duration {
+pub fn jittered(duration: Duration) -> Duration {
     duration.mul_f64(0.9 + 0.2 * fastrand::f64())
 }
 
 /// Pauses between failed attempts. They are jittered, and each is twice as long as the one before, up to a maximum.
 #[derive(Clone, Debug)]
-pub(crate) struct Backoff {
+pub struct Backoff {
     min: Duration,
     max: Duration,
     next: Duration,
 }
 
 impl Backoff {
-    pub(crate) fn new(min: Duration, max: Duration) -> Self {
+    /// The first pause is about `min`.
+    pub fn new(min: Duration, max: Duration) -> Self {
         Self { min, max, next: min }
     }
 
     /// # Cancel safety
     /// Safe: the next pause is longer even if this one was cut short.
-    pub(crate) async fn pause(&mut self) {
+    pub async fn pause(&mut self) {
         tokio::time::sleep(self.next_pause()).await;
     }
 
     /// The next pause, for callers that sleep themselves.
-    pub(crate) fn next_pause(&mut self) -> Duration {
+    pub fn next_pause(&mut self) -> Duration {
         let pause = self.next;
         self.next = (pause * 2).min(self.max);
         jittered(pause)
     }
 
     /// Starts again with the shortest pause, after an attempt succeeded.
-    pub(crate) fn reset(&mut self) {
+    pub fn reset(&mut self) {
         self.next = self.min;
     }
 }
 
 /// The wall-clock time. It can be set back, so it is used for the age of files and the due times of jobs, never for
 /// leases.
-pub(crate) fn wall_clock() -> SystemTime {
+pub fn wall_clock() -> SystemTime {
     SystemTime::now()
 }
 
 /// The time since then by the same clock; zero if that is in the future.
-pub(crate) fn wall_clock_since(then: SystemTime) -> Duration {
+pub fn wall_clock_since(then: SystemTime) -> Duration {
     wall_clock().duration_since(then).unwrap_or_default()
 }
 
 /// The last second of the year 9999. The date types of other programming languages end there.
-pub(crate) const MAX_UNIX_SECONDS: u64 = 253_402_300_799;
+pub const MAX_UNIX_SECONDS: u64 = 253_402_300_799;
 
 /// Seconds since 1970, only for display in a record. No decision depends on it.
-pub(crate) fn unix_seconds() -> u64 {
+pub fn unix_seconds() -> u64 {
     wall_clock_since(SystemTime::UNIX_EPOCH).as_secs()
 }
 

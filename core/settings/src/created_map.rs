@@ -15,12 +15,12 @@ pub struct CreatedMap {
     /// The null that was in its place.
     replaced: Option<RawValue>,
     /// A revision at which nobody had written it on purpose. 0 if the source has no revisions.
-    pub(super) revision: i64,
+    pub revision: i64,
 }
 
 impl CreatedMap {
     /// The map of `document` at `keys`, unless `former` has it too. Only `set`s beside or below it lie between the two.
-    pub(super) fn since(former: &RawMap, document: &RawMap, keys: &[String], revision: i64) -> Option<Self> {
+    pub fn since(former: &RawMap, document: &RawMap, keys: &[String], revision: i64) -> Option<Self> {
         let in_former = |keys: &[String]| Path::of(keys).find(&former.entries, Matching::Case).map(|(_, value)| value);
         let replaced = in_former(keys);
         // The first `set` in a list stores the default's items, with their maps.
@@ -31,7 +31,7 @@ impl CreatedMap {
 
     /// The outermost map that goes with the value at `keys`: it has nothing else, and `lookup` knows it as created, as
     /// it does all maps in between. An item of a list stays, because the later ones would move.
-    pub(super) async fn around<F: Future<Output = Option<Self>>>(
+    pub async fn around<F: Future<Output = Option<Self>>>(
         document: &RawMap,
         keys: &[String],
         lookup: impl Fn(Vec<String>) -> F,
@@ -49,7 +49,7 @@ impl CreatedMap {
     }
 
     /// Removes it from `document` if it has no values, and then returns its keys.
-    pub(super) fn take_back(&self, document: &mut RawMap) -> Option<Vec<String>> {
+    pub fn take_back(&self, document: &mut RawMap) -> Option<Vec<String>> {
         value_at(&document.entries, &self.keys).filter(|map| map.has_no_values())?;
         document.replace_entry(&self.keys, self.replaced.clone());
         Some(self.keys.clone())
@@ -57,7 +57,7 @@ impl CreatedMap {
 }
 
 /// The keys of the outermost list that `keys` lead into.
-pub(super) fn list_around<'a>(document: &RawMap, keys: &'a [String]) -> Option<&'a [String]> {
+pub fn list_around<'a>(document: &RawMap, keys: &'a [String]) -> Option<&'a [String]> {
     (1..keys.len()).map(|length| &keys[..length]).find(|outer| is_list(document, outer))
 }
 

@@ -18,9 +18,9 @@ use super::tree::json;
 use super::tree::path_limit::check_paths;
 use super::tree::raw_value::{RawMap, RawValue};
 use super::watched::Watched;
-use crate::base::error::{Error, ErrorKind, Result};
-use crate::base::sync::locked;
-use crate::base::time::{Backoff, Deadline};
+use common::error::{Error, ErrorKind, Result};
+use common::sync::locked;
+use common::time::{Backoff, Deadline};
 
 /// How long a request may take by default. A program must be able to start while an optional source hangs.
 const DEFAULT_TIMEOUT: Duration = Duration::from_secs(30);
@@ -76,7 +76,8 @@ impl SourceNotifier {
     /// Never waits. Logs a warning the first time that there is no watch.
     pub fn notify(&self) {
         if self.watches.send(()).is_err() && !self.has_warned.swap(true, Ordering::Relaxed) {
-            tracing::warn!(
+            log!(
+                WARN,
                 source = &*self.name,
                 "notify has no effect, because the source is not watched: call start_watch"
             );
@@ -101,7 +102,7 @@ impl SourceRequest {
         let mut paths = Vec::new();
         let json = json_as_written(&RawValue::Map((*self.document()?.raw()).clone()), "", &mut paths);
         if !paths.is_empty() {
-            tracing::warn!(?paths, "JSON changes how these values are written; if they are strings, quote them");
+            log!(WARN, ?paths, "JSON changes how these values are written; if they are strings, quote them");
         }
         Some(json)
     }
@@ -121,7 +122,7 @@ impl SourceRequest {
             if why.is_empty() { Error::new(kind, op) } else { Error::new(kind, op).with_detail(why) }
         });
         if let Err(Err(error)) = self.reply.send(result) {
-            tracing::debug!(%error, "a source has failed after its caller had given up");
+            log!(DEBUG, %error, "a source has failed after its caller had given up");
         }
     }
 }

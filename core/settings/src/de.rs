@@ -48,7 +48,7 @@ pub(crate) struct Node<'de> {
 }
 
 #[derive(Clone, Copy)]
-pub(super) enum Kind<'de> {
+pub(crate) enum Kind<'de> {
     Null,
     Bool(bool),
     Int(i64),

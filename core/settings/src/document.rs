@@ -18,7 +18,7 @@ use super::tree::path_limit::check_paths;
 use super::tree::raw_value::{RawMap, RawValue};
 use super::tree::value::{Map, Value};
 use super::{de, ser, yaml};
-use crate::base::error::{Error, ErrorKind, Result};
+use common::error::{Error, ErrorKind, Result};
 
 const OP: &str = "config.document";
 
@@ -185,7 +185,7 @@ impl Document {
         self.shared_nested()
     }
 
-    pub(super) fn shared_nested(&self) -> &Arc<Map> {
+    pub(crate) fn shared_nested(&self) -> &Arc<Map> {
         self.values
             .plain
             .get_or_init(|| Box::new(Arc::new(self.written().map(RawMap::to_plain_map).unwrap_or_default())))
@@ -208,13 +208,13 @@ impl Document {
         Self::from_shared_raw(Arc::new(raw))
     }
 
-    pub(super) fn from_shared_raw(raw: Arc<RawMap>) -> Self {
+    pub(crate) fn from_shared_raw(raw: Arc<RawMap>) -> Self {
         let values = Values { raw: OnceBox::with_value(Box::new(raw)), is_written: true, ..Values::default() };
         Self { values: Arc::new(values), ..Self::default() }
     }
 
     /// The values of `plain`, written as in `written`: what a snapshot contains.
-    pub(super) fn with_texts_of(plain: &Map, written: &RawMap) -> Self {
+    pub(crate) fn with_texts_of(plain: &Map, written: &RawMap) -> Self {
         let mut raw = RawMap::from(plain);
         raw.keep_source_text_of(written);
         Self::from_raw(raw)
@@ -229,17 +229,17 @@ impl Document {
     }
 
     /// Makes it the configuration of a program that declares these names.
-    pub(super) fn with_names(self, names: &Names) -> Self {
+    pub(crate) fn with_names(self, names: &Names) -> Self {
         Self { default_paths: names.default_paths(), ..self }
     }
 
-    pub(super) fn default_paths(&self) -> Option<&DefaultPaths> {
+    pub(crate) fn default_paths(&self) -> Option<&DefaultPaths> {
         self.default_paths.as_deref()
     }
 
     /// # Errors
     /// `no_map` if the text is neither a map nor empty, or why it is too large.
-    pub(super) fn from_parsed(parsed: yaml::ParsedYaml, no_map: &str) -> Result<Self, String> {
+    pub(crate) fn from_parsed(parsed: yaml::ParsedYaml, no_map: &str) -> Result<Self, String> {
         let document = match parsed.value {
             RawValue::Map(root) => check_paths(&root.entries).map(|()| Self::from_raw(root))?,
             RawValue::Scalar { value: Value::Null, .. } => Self::default(),
@@ -289,25 +289,28 @@ impl Document {
     }
 
     /// The leaves as they are stored in etcd.
-    pub(super) fn leaves(&self, op: &'static str) -> Result<Leaves> {
+    #[doc(hidden)]
+    pub fn leaves(&self, op: &'static str) -> Result<Leaves> {
         flatten(op, self.nested(), self.written())
     }
 
-    pub(super) fn with_age(mut self, age: Option<Duration>) -> Self {
+    #[doc(hidden)]
+    pub fn with_age(mut self, age: Option<Duration>) -> Self {
         self.age = age;
         self
     }
 
-    pub(super) fn age(&self) -> Option<Duration> {
+    pub(crate) fn age(&self) -> Option<Duration> {
         self.age
     }
 
-    pub(super) fn with_stamp(mut self, stamp: Stamp) -> Self {
+    #[doc(hidden)]
+    pub fn with_stamp(mut self, stamp: Stamp) -> Self {
         self.stamp = Some(Box::new(stamp));
         self
     }
 
-    pub(super) fn stamp(&self) -> Option<&Stamp> {
+    pub(crate) fn stamp(&self) -> Option<&Stamp> {
         self.stamp.as_deref()
     }
 
@@ -317,7 +320,7 @@ impl Document {
         Arc::clone(self.shared_raw())
     }
 
-    pub(super) fn shared_raw(&self) -> &Arc<RawMap> {
+    pub(crate) fn shared_raw(&self) -> &Arc<RawMap> {
         self.values.raw.get_or_init(|| Box::new(Arc::new(self.nested().into())))
     }
 

@@ -6,8 +6,8 @@
 //! A number other than 0 needs a unit: Go would read it as nanoseconds. A stored `{secs: 30, nanos: 0}`, which serde
 //! writes without this module, is still read. Inside `flatten` and enums with a tag, only strings are.
 //!
-//! If you add this to an existing field, variables and flags for its parts, such as `SHOP_TIMEOUT_SECS`, no longer apply.
-//! Older versions of your program cannot read the string that the next change stores.
+//! If you add this to an existing field, variables and flags for its parts, such as `SHOP_TIMEOUT_SECS`, no longer
+//! apply. Older versions of your program cannot read the string that the next change stores.
 //!
 //! ```
 //! use std::time::Duration;
@@ -34,7 +34,7 @@ use serde::de::value::MapAccessDeserializer;
 use serde::de::{Error, MapAccess, Unexpected, Visitor};
 use serde::{Deserialize, Deserializer, Serializer};
 
-use crate::base::duration::{format_duration, parse_duration};
+use common::duration::{format_duration, parse_duration};
 
 /// Writes what Go's `Duration.String` returns. Go cannot read more than 292 years, and no other language reads
 /// [`Duration::MAX`].

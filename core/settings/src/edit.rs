@@ -11,9 +11,9 @@ use super::tree::declared_names::Names;
 use super::tree::path::{KeyIndex, Node, Path, value_at};
 use super::tree::raw_value::{Entries, RawMap};
 use super::tree::value::{Map, Value};
-use crate::base::error::{Error, ErrorKind, Result};
+use common::error::{Error, ErrorKind, Result};
 
-pub(super) const OP: &str = "config.write";
+pub(crate) const OP: &str = "config.write";
 
 /// Why the change of a list is refused.
 const COPIES_VALUES: &str = "has values from an override, a flag, the environment, an overlay or a secret default, \
@@ -48,26 +48,26 @@ impl From<Document> for Written {
 /// The values that a program changes. Values that it does not change stay as other clients have stored them.
 #[derive(Clone, Debug)]
 pub struct Edit {
-    pub(super) leaves: Vec<LeafEdit>,
+    pub(crate) leaves: Vec<LeafEdit>,
     /// The stored document from which the program's configuration came.
-    pub(super) last_read_document: Arc<Map>,
+    pub(crate) last_read_document: Arc<Map>,
     /// The entries of that document.
-    pub(super) last_read_entries: Option<Entries>,
+    pub(crate) last_read_entries: Option<Entries>,
     /// The whole document, if no values were stored when the edit was made.
-    pub(super) whole_document: Option<Map>,
+    pub(crate) whole_document: Option<Map>,
     /// The merged layers that override the stored document: overlays (further read-only sources), the environment,
     /// flags and overrides.
-    pub(super) overriding_layers: Map,
+    pub(crate) overriding_layers: Map,
     /// The values that the program has from these layers or from secret defaults.
-    pub(super) from_other_layers: Map,
-    pub(super) names: Names,
+    pub(crate) from_other_layers: Map,
+    pub(crate) names: Names,
 }
 
 /// A single value (a leaf of the document) that the program changes. The path is in the program's spelling: stored keys
 /// may differ from it in case, `_` and `-`.
 #[derive(Clone, Debug)]
-pub(super) struct LeafEdit {
-    pub(super) change: Change,
+pub(crate) struct LeafEdit {
+    pub(crate) change: Change,
     /// Whether the program had no such entry before. Then a similar stored one is another entry.
     is_new: bool,
     /// The list that the program had there, if it changes one.
@@ -76,7 +76,7 @@ pub(super) struct LeafEdit {
 
 impl LeafEdit {
     /// Whether this new entry would overwrite a stored one that the program has read under another spelling, and keeps.
-    pub(super) fn replaces_other_spelling<'a>(
+    pub(crate) fn replaces_other_spelling<'a>(
         &self,
         before: &'a Map,
         wanted: &Map,
@@ -101,18 +101,18 @@ impl LeafEdit {
     }
 
     /// The path, if the value is removed.
-    pub(super) fn removed_path(&self) -> Option<&[String]> {
+    pub(crate) fn removed_path(&self) -> Option<&[String]> {
         self.change.value.is_none().then_some(&self.change.path)
     }
 
     /// A value that is stored although the program had it before too.
-    pub(super) fn unchanged(self) -> Self {
+    pub(crate) fn unchanged(self) -> Self {
         let items_before = self.change.value.as_ref().and_then(Value::as_list).unwrap_or_default().to_vec();
         Self { is_new: false, items_before, ..self }
     }
 
     /// Whether this is a list whose items have lost a field that the items of the defaults lack.
-    pub(super) fn drops_unknown_fields<'a>(&self, defaults: &'a Map, index: &KeyIndex<'a>) -> bool {
+    pub(crate) fn drops_unknown_fields<'a>(&self, defaults: &'a Map, index: &KeyIndex<'a>) -> bool {
         let items = self.change.value.as_ref().and_then(Value::as_list).unwrap_or_default();
         let mut known = self.clone();
         known.hide_unknown_fields(defaults, index);
@@ -121,7 +121,7 @@ impl LeafEdit {
 
     /// For a program whose defaults define its schema (`Manager::strict`): fields of list items that the defaults lack
     /// are unknown to it.
-    pub(super) fn hide_unknown_fields<'a>(&mut self, defaults: &'a Map, index: &KeyIndex<'a>) {
+    pub(crate) fn hide_unknown_fields<'a>(&mut self, defaults: &'a Map, index: &KeyIndex<'a>) {
         if let (Some(Value::List(items)), Some(defaults)) =
             (&self.change.value, list_at(defaults, &self.change.path, &Names::all_fields(), index))
         {
@@ -132,7 +132,7 @@ impl LeafEdit {
 
 impl Edit {
     /// The plain values of a stored document, which mostly is the one that was last read.
-    pub(super) fn plain_form(&self, stored: &RawMap) -> Arc<Map> {
+    pub(crate) fn plain_form(&self, stored: &RawMap) -> Arc<Map> {
         let is_last_read = self.last_read_entries.as_ref() == Some(&stored.entries);
         if is_last_read { Arc::clone(&self.last_read_document) } else { Arc::new(stored.to_plain_map()) }
     }
@@ -188,7 +188,7 @@ impl Edit {
 
     /// Returns the path of a value that the program has removed, but that the defaults bring back in `result`, the
     /// merged configuration after conversion to the program's type.
-    pub(super) fn path_restored_by_defaults(&self, result: &Map) -> Option<Path> {
+    pub(crate) fn path_restored_by_defaults(&self, result: &Map) -> Option<Path> {
         let restored_default = |path: &[String], value: Option<&Value>| {
             let is_there = value_at(result, path).is_some_and(|now| value.is_none() || !now.is_null());
             is_there && value_at(&self.overriding_layers, path).is_none()
@@ -264,7 +264,7 @@ fn merged_item(
 }
 
 /// The leaves that differ between two documents. A removed map is one change.
-pub(super) fn leaf_edits(before: &Map, wanted: &Map) -> Vec<LeafEdit> {
+pub(crate) fn leaf_edits(before: &Map, wanted: &Map) -> Vec<LeafEdit> {
     let mut found = Vec::new();
     add_leaf_edits(&mut Vec::new(), Some(before), wanted, &mut found);
     found
@@ -316,12 +316,12 @@ fn locate<'a>(
 }
 
 /// Finds a value in any spelling that `names` allows, wherever the path is divided into keys. An exact match wins.
-pub(super) fn find<'a>(map: &'a Map, path: &[String], names: &Names) -> Option<(Vec<String>, &'a Value)> {
+pub(crate) fn find<'a>(map: &'a Map, path: &[String], names: &Names) -> Option<(Vec<String>, &'a Value)> {
     find_with(map, path, names, &KeyIndex::new())
 }
 
 /// As [`find`], for one of many searches.
-pub(super) fn find_with<'a>(
+pub(crate) fn find_with<'a>(
     map: &'a Map,
     path: &[String],
     names: &Names,
@@ -338,7 +338,7 @@ fn list_at<'a>(map: &'a Map, path: &[String], names: &Names, index: &KeyIndex<'a
 }
 
 /// The leaves of `wanted`, without those that only repeat `upper`, the layers above the stored document.
-pub(super) fn without_upper_layer_values(wanted: &Map, before: &Map, upper: &Map) -> Map {
+pub(crate) fn without_upper_layer_values(wanted: &Map, before: &Map, upper: &Map) -> Map {
     let mut found = Map::new();
     for (key, value) in wanted {
         let value = match (value, upper.get(key)) {
@@ -359,7 +359,7 @@ pub(super) fn without_upper_layer_values(wanted: &Map, before: &Map, upper: &Map
 }
 
 /// The leaves of a document that differ from the defaults.
-pub(super) fn without_defaults(mut document: Map, defaults: &Map) -> Map {
+pub(crate) fn without_defaults(mut document: Map, defaults: &Map) -> Map {
     remove_defaults(&mut document, defaults);
     document
 }
@@ -375,7 +375,7 @@ fn remove_defaults(document: &mut Map, defaults: &Map) {
 }
 
 /// Whether [`without_defaults`] leaves nothing.
-pub(super) fn has_only_defaults(document: &Entries, defaults: &Map) -> bool {
+pub(crate) fn has_only_defaults(document: &Entries, defaults: &Map) -> bool {
     document.iter().all(|(key, value)| match (value.entries(), defaults.get(key)) {
         (Some(entries), Some(Value::Map(defaults))) => has_only_defaults(entries, defaults),
         (entries, default) => entries.is_none() && default.is_some_and(|default| *default == value.value()),

@@ -40,24 +40,23 @@ pub use self::links::link_target;
 use self::notifications::Notifications;
 use self::secrets::Secrets;
 use self::state::FileState;
-#[cfg(any(test, feature = "fuzz"))]
-pub(super) use self::text::edit as edit_text;
+pub(crate) use self::text::edit as edit_text;
 use super::document::Document;
 use super::patch::Patch;
 use super::source::{SecretFields, Source, SourceWatch, name_or_default};
 use super::tree::raw_value::RawMap;
 use super::yaml::Place;
-use crate::base::blocking;
-use crate::base::error::{Error, ErrorKind, Result};
-use crate::base::sync::locked;
-use crate::base::time::Deadline;
+use common::blocking;
+use common::error::{Error, ErrorKind, Result};
+use common::sync::locked;
+use common::time::Deadline;
 
 const LOAD: &str = "config.load";
 const SAVE: &str = "config.save";
 const NO_SUCH_FILE: &str = "there is no such file";
 const NO_FORMAT: &str = "a file must end in .yaml, .yml, .json or .toml; for another name, make a source with its \
                          format, as `FileSource(path, format=\"toml\")` does in Python";
-pub(super) const OPEN_WRITER: &str =
+pub(crate) const OPEN_WRITER: &str =
     "a writer keeps the file open, so its changes are not read: close the file, or rename another into its place";
 
 /// How often a load looks whether a writer has closed the file.
@@ -71,8 +70,9 @@ const WRITER_CHECK_INTERVAL: Duration = Duration::from_millis(10);
 ///
 /// An empty file is an empty document, but a watch treats it as missing, because many programs truncate a file before
 /// they write it. A watching manager keeps the values of such a file, also of an overlay, and reports NotFound: write
-/// `{}` to remove them, or in TOML a comment. A file that is neither UTF-8, nor UTF-16 with a byte-order mark, is refused.
-/// So is YAML whose first line is indented more than a later one, of which the Go package reads only the beginning.
+/// `{}` to remove them, or in TOML a comment. A file that is neither UTF-8, nor UTF-16 with a byte-order mark, is
+/// refused. So is YAML whose first line is indented more than a later one, of which the Go package reads only the
+/// beginning.
 ///
 /// A new file has the mode 0600, in a directory with mode 0750. An existing file keeps its mode and, as far as the
 /// system allows, its owner and its POSIX ACL. If the path is a symbolic link, the link stays and its target is
@@ -86,8 +86,8 @@ const WRITER_CHECK_INTERVAL: Duration = Duration::from_millis(10);
 /// Kubernetes replaces them when a ConfigMap changes. On Linux, a watch does not read the file between a write and its
 /// close, until the writer has paused for 10 s. So it does not follow a writer that keeps the file open and writes more
 /// often; a manager reports that as its last error. Meanwhile, its reads and writes wait for up to 10 s. The pause is
-/// 1 s if the watch has not seen the writer open the file: that was earlier, or on the host of Docker Desktop, or another
-/// program has read the file before the first write.
+/// 1 s if the watch has not seen the writer open the file: that was earlier, or on the host of Docker Desktop, or
+/// another program has read the file before the first write.
 ///
 /// While the system provides no thread or file descriptor, calls fail with a retryable error. A watch reports that
 /// error once, and continues when the shortage has ended.
@@ -170,8 +170,8 @@ impl FileSource {
         }
     }
 
-    /// Creates a read-only source for a directory in which each file is one secret, as Docker and Kubernetes mount them.
-    /// Make it an overlay of a manager. See "Mounted secrets" in `docs/files.md`.
+    /// Creates a read-only source for a directory in which each file is one secret, as Docker and Kubernetes mount
+    /// them. Make it an overlay of a manager. See "Mounted secrets" in `docs/files.md`.
     ///
     /// A file is named and read like the variable of its field without the prefix, in any letter case: `db_password`,
     /// `db.password` or `DB-PASSWORD`. Other files are not opened. A value of one line loses its line break. Without a
@@ -209,15 +209,15 @@ impl FileSource {
     async fn warn_of_passed_over(&self, state: &str) {
         match self.blocking(LOAD, |file_state| Ok(passed_over::advice(&file_state.file))).await {
             Ok(Some(advice)) if !self.state.has_named_passed_over.swap(true, Ordering::Relaxed) => {
-                tracing::warn!(file = self.name(), "{state}; {advice}");
+                log!(WARN, file = self.name(), "{state}; {advice}");
             }
             Ok(_) => {}
-            Err(error) => tracing::debug!(%error, "looking for a file with a similar name failed"),
+            Err(error) => log!(DEBUG, %error, "looking for a file with a similar name failed"),
         }
     }
 
     fn warn_of_lost_values(&self) {
-        tracing::warn!(file = self.name(), "the file has no values any more: its earlier ones no longer apply");
+        log!(WARN, file = self.name(), "the file has no values any more: its earlier ones no longer apply");
     }
 
     /// Blocks on disk I/O. A watch takes a blank file for a missing one.
@@ -358,7 +358,7 @@ impl Source for FileSource {
             }
             self.warn_of_passed_over(NO_SUCH_FILE).await;
             if !self.state.has_logged_missing.swap(true, Ordering::Relaxed) {
-                tracing::info!(file = %self.state.file.display(), "{NO_SUCH_FILE}, so it sets no values");
+                log!(INFO, file = %self.state.file.display(), "{NO_SUCH_FILE}, so it sets no values");
             }
             Ok(())
         }

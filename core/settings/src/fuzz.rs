@@ -1,14 +1,12 @@
-//! The fuzz targets for configurations.
+//! The fuzz targets for files, paths and durations. The core lists them, with their seeds.
 
 use super::document::Document;
-pub(crate) use super::etcd::fuzz_history_copy as history_copy;
-use super::etcd::stored_and_loaded;
 use super::file::{FileFormat, edit_text};
 use super::tree::letter_case::Matching;
 use super::tree::path::Path;
 use super::tree::value::Value;
 use super::yaml::{Heirs, edit_document};
-use crate::base::duration::{format_duration, parse_duration};
+use common::duration::{format_duration, parse_duration};
 
 /// The text before the first NUL, its document, and the text after the NUL.
 fn split(input: &[u8]) -> Option<(&str, Document, &str)> {
@@ -17,14 +15,14 @@ fn split(input: &[u8]) -> Option<(&str, Document, &str)> {
 }
 
 /// A file that was read has the same values after it was written as YAML or as JSON.
-pub(crate) fn yaml(input: &[u8]) {
+pub fn yaml(input: &[u8]) {
     let Ok(read) = Document::from_yaml_bytes(input) else { return };
     assert_eq!(Document::from_yaml(&read.to_yaml()).expect("written YAML is read"), read);
     assert_eq!(Document::from_json(&read.to_json()).expect("written JSON is read"), read);
 }
 
 /// An edit changes the given entries and no others.
-pub(crate) fn yaml_edit(input: &[u8]) {
+pub fn yaml_edit(input: &[u8]) {
     let Some((text, old, entries)) = split(input) else { return };
     let Ok(entries) = Document::from_yaml(entries) else { return };
     let mut new = (*old.raw()).clone();
@@ -37,12 +35,12 @@ pub(crate) fn yaml_edit(input: &[u8]) {
 }
 
 /// A JSON file has the same values after it was written again, and those of another file after an edit.
-pub(crate) fn json(input: &[u8]) {
+pub fn json(input: &[u8]) {
     file(input, FileFormat::Json);
 }
 
 /// The same for TOML, whose editor also refuses no change.
-pub(crate) fn toml(input: &[u8]) {
+pub fn toml(input: &[u8]) {
     file(input, FileFormat::Toml);
 }
 
@@ -61,7 +59,7 @@ fn file(input: &[u8], format: FileFormat) {
 }
 
 /// A value that was set at a path is found there, and can be removed.
-pub(crate) fn path(input: &[u8]) {
+pub fn path(input: &[u8]) {
     let Some((_, document, path)) = split(input) else { return };
     let parsed = Path::parse_for(path, document.nested(), Matching::Case);
     let _ = (document.get(path), (*document.raw()).clone().remove(&parsed, Matching::Case));
@@ -73,15 +71,8 @@ pub(crate) fn path(input: &[u8]) {
     }
 }
 
-/// A document is refused, or comes back from its keys and values in etcd as it was.
-pub(crate) fn flatten(input: &[u8]) {
-    let Ok(document) = Document::from_yaml_bytes(input) else { return };
-    let Ok(leaves) = document.leaves("fuzz") else { return };
-    assert_eq!(stored_and_loaded(&leaves), document);
-}
-
 /// A duration is the same after it was written.
-pub(crate) fn duration(input: &[u8]) {
+pub fn duration(input: &[u8]) {
     let Some(read) = str::from_utf8(input).ok().and_then(parse_duration) else { return };
     assert_eq!(parse_duration(&format_duration(read)), Some(read));
 }

@@ -9,15 +9,15 @@ use super::tree::path::{self, Node, Path};
 use super::tree::raw_value::{Entries, RawValue};
 use super::tree::value::Value;
 use super::tree::value_kind::ValueKind;
-use crate::base::error::{Error, ErrorKind, Result};
+use common::error::{Error, ErrorKind, Result};
 
 const OP: &str = "config.get";
 
 /// The value at a path such as `servers.0.max_conns`. A number selects an item of a list.
 ///
-/// Case does not matter, and an exact match wins. In the names that the defaults of the document's manager have, `_` and
-/// `-` do not matter either. Directly below a default of `{}`, they do. Any other name is found as it is written, or
-/// else as Go stores it, without any `_` and `-`.
+/// Case does not matter, and an exact match wins. In the names that the defaults of the document's manager have, `_`
+/// and `-` do not matter either. Directly below a default of `{}`, they do. Any other name is found as it is written,
+/// or else as Go stores it, without any `_` and `-`.
 ///
 /// # Errors
 /// NotFound if there is no such value, or if it is null.

@@ -33,7 +33,7 @@ use serde::de::DeserializeOwned;
 use self::typed::typed_engine::{TypedEngine, Validator};
 use self::typed::typed_value::Defaults;
 use super::ser::ToValue;
-use crate::base::error::{Error, Result};
+use common::error::{Error, Result};
 
 pub use self::engine::candidate::Candidate;
 pub use self::engine::changes::{Change, Changes, LazyDocument, Retry};
@@ -219,7 +219,7 @@ impl<T: DeserializeOwned + Send + Sync + 'static> Manager<T> {
     /// [optional](super::Source::is_optional), or an overlay that has answered before. Then its last known values are
     /// used, if any, and [`last_error`](Self::last_error) reports the error, unless a watch will report its changes.
     /// The call waits for a source as long as its timeout allows
-    /// ([`EtcdSource::with_timeout`](super::EtcdSource::with_timeout)).
+    /// (`EtcdSource::with_timeout`).
     ///
     /// If a source was deleted or truncated, this waits a second, in case somebody is writing it, before its values
     /// are dropped.
@@ -291,7 +291,7 @@ impl<T: DeserializeOwned + Send + Sync + 'static> Manager<T> {
         self.set_with_message(path, value, "").await
     }
 
-    /// As [`set`](Self::set), with a message for the [history](super::EtcdSource::with_history) of the base.
+    /// As [`set`](Self::set), with a message for the history of the base (`EtcdSource::with_history`).
     ///
     /// # Errors
     /// Also InvalidArgument if the message is longer than 1,024 bytes, or if the base has no history.
@@ -332,7 +332,7 @@ impl<T: DeserializeOwned + Send + Sync + 'static> Manager<T> {
     /// while others save more often than one validation takes. If they have removed or replaced a section, a change of
     /// a field that was not stored there can add that section again.
     ///
-    /// The first call of `change` may get a configuration from the client's [cache](crate::ClientConfig::cache_dir).
+    /// The first call of `change` may get a configuration from the client's cache (`ClientConfig::cache_dir`).
     /// The update still needs etcd, also if it changes nothing, and starts again if etcd has another document.
     ///
     /// Values from overrides, environment variables and overlays still take precedence. Stored values for which `T` has
@@ -512,7 +512,7 @@ impl<T: DeserializeOwned + Send + Sync + 'static> Manager<T> {
 
     /// How long the active configuration may have been out of date. Zero while all sources are watched and can be read,
     /// and the newest configuration was accepted; None before the base was read. With a source in etcd, it also grows
-    /// while the process or the client's runtime does not run, as [`ServiceView::age`](crate::ServiceView::age) does.
+    /// while the process or the client's runtime does not run, as `ServiceView::age` does.
     /// It does not show that with only a file, or if only the runtime of [`start_watch`](Self::start_watch) is blocked.
     pub fn age(&self) -> Option<Duration> {
         self.engine().ok()?.untyped().age()

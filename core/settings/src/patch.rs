@@ -10,9 +10,9 @@ use super::tree::letter_case::{Matching, NameRule, lower, resolve_key};
 use super::tree::path::{Node, Path, Step, index, value_at};
 use super::tree::raw_value::{Entries, RawMap, RawValue};
 use super::tree::value::Value;
-use crate::base::error::{Error, ErrorKind, Result};
-use crate::base::escape::shell_word;
-use crate::base::secrets::is_secret_name;
+use common::error::{Error, ErrorKind, Result};
+use common::escape::shell_word;
+use common::secrets::is_secret_name;
 
 /// What a manager changes in its base. It applies only to the document whose result was validated.
 #[derive(Clone, Debug)]
@@ -26,22 +26,24 @@ pub enum Patch {
 /// A stored document, and the same with one value set or removed.
 #[derive(Clone, Debug)]
 pub struct Replacement {
-    pub(super) op: &'static str,
+    /// The operation that errors name.
+    pub op: &'static str,
     /// In the spelling of the document.
-    pub(super) path: Path,
-    pub(super) before: Arc<RawMap>,
+    pub path: Path,
+    pub(crate) before: Arc<RawMap>,
     /// That of `before`.
-    pub(super) revision: i64,
-    pub(super) after: RawMap,
+    pub revision: i64,
+    /// The document to store.
+    pub after: RawMap,
     /// For the history.
-    pub(super) message: String,
+    pub message: String,
     /// The keys of the map that has gone with its last value.
-    pub(super) removed_map: Option<Vec<String>>,
+    pub(crate) removed_map: Option<Vec<String>>,
 }
 
 impl Patch {
     /// The name of the operation in errors.
-    pub(super) fn op(&self) -> &'static str {
+    pub fn op(&self) -> &'static str {
         match self {
             Self::Inferred(..) => WRITE,
             Self::Exact(replacement) => replacement.op,
@@ -49,7 +51,7 @@ impl Patch {
     }
 
     /// The stored document that it was made for.
-    pub(super) fn before(&self) -> &Arc<RawMap> {
+    pub(crate) fn before(&self) -> &Arc<RawMap> {
         match self {
             Self::Inferred(_, before) => before,
             Self::Exact(replacement) => &replacement.before,
@@ -57,7 +59,7 @@ impl Patch {
     }
 
     /// Whether the document that it was made for has any values.
-    pub(super) fn expects_values(&self) -> bool {
+    pub(crate) fn expects_values(&self) -> bool {
         match self {
             Self::Inferred(edit, _) => !edit.last_read_document.is_empty(),
             Self::Exact(replacement) => !replacement.before.entries.is_empty(),
@@ -65,7 +67,7 @@ impl Patch {
     }
 
     /// Conflict unless it was made for this document.
-    pub(super) fn check_applies_to(&self, stored: &RawMap) -> Result<()> {
+    pub(crate) fn check_applies_to(&self, stored: &RawMap) -> Result<()> {
         let is_same = std::ptr::eq(&**self.before(), stored) || self.before().has_same_value_and_text(stored);
         if is_same { Ok(()) } else { Err(conflict(self.op())) }
     }
@@ -74,7 +76,7 @@ impl Patch {
     ///
     /// # Errors
     /// Conflict if it does not apply to that document. See also [`Edit::changes`].
-    pub(super) fn apply(&self, stored: Option<&RawMap>) -> Result<RawMap> {
+    pub(crate) fn apply(&self, stored: Option<&RawMap>) -> Result<RawMap> {
         let mut document = stored.cloned().unwrap_or_default();
         self.check_applies_to(&document)?;
         match self {
@@ -87,7 +89,8 @@ impl Patch {
 }
 
 impl Replacement {
-    pub(super) fn conflict(&self) -> Error {
+    /// The error if another document is stored by now.
+    pub fn conflict(&self) -> Error {
         conflict(self.op)
     }
 }
@@ -97,7 +100,7 @@ fn conflict(op: &'static str) -> Error {
 }
 
 /// Refuses a path at which no value can be stored.
-pub(super) fn check_path(op: &'static str, text: &str) -> Result<()> {
+pub fn check_path(op: &'static str, text: &str) -> Result<()> {
     let path = Path::parse(text);
     if path.0.iter().any(|step| step.name.trim().is_empty()) {
         return Err(Error::invalid(op, "path", format_args!("{text:?} has an empty part")));
@@ -115,7 +118,7 @@ impl RawMap {
     }
 
     /// Where a value is or belongs: the keys of the deepest value that exists, and the new steps below it.
-    pub(super) fn place(&self, path: &Path, matching: impl NameRule) -> (Vec<String>, Path) {
+    pub(crate) fn place(&self, path: &Path, matching: impl NameRule) -> (Vec<String>, Path) {
         let (mut keys, found, mut new) = path.follow(&self.entries, matching);
         if new.0.is_empty() || new.0.iter().any(|step| step.is_index) {
             return (keys, new);
@@ -139,7 +142,7 @@ impl RawMap {
     }
 
     /// The keys that lead to the first value that is no map with entries.
-    pub(super) fn keys_of_first_value(&self) -> Vec<&str> {
+    pub(crate) fn keys_of_first_value(&self) -> Vec<&str> {
         std::iter::successors(self.entries.iter().next(), |(_, value)| value.entries()?.iter().next())
             .map(|(key, _)| key.as_str())
             .collect()
@@ -150,7 +153,7 @@ impl RawMap {
     }
 
     /// Refuses a new name such as `servers[last]` beside `servers`: it is a mistyped index.
-    pub(super) fn check_brackets(&self, path: &Path, matching: impl NameRule) -> Result<(), String> {
+    pub(crate) fn check_brackets(&self, path: &Path, matching: impl NameRule) -> Result<(), String> {
         let (keys, new) = self.place(path, matching);
         let Some((Step { name, .. }, entries)) = new.0.first().zip(self.entries_at(&keys)) else { return Ok(()) };
         match name.split_once('[').and_then(|(list, _)| resolve_key(list, entries)) {
@@ -164,7 +167,7 @@ impl RawMap {
     ///
     /// # Errors
     /// Why the path does not fit the document.
-    pub(super) fn insert(
+    pub fn insert(
         &mut self,
         path: &Path,
         value: RawValue,
@@ -211,7 +214,7 @@ impl RawMap {
     }
 
     /// Removes the value at a path, and returns it. The items after an item move up. A map stays if it becomes empty.
-    pub(super) fn remove(&mut self, path: &Path, matching: impl NameRule) -> Option<RawValue> {
+    pub fn remove(&mut self, path: &Path, matching: impl NameRule) -> Option<RawValue> {
         let (keys, _) = path.find(&self.entries, matching)?;
         let (last, above) = keys.split_last()?;
         match self.value_at_mut(above) {
@@ -223,7 +226,7 @@ impl RawMap {
 }
 
 /// Refuses to replace a map or a list if other values would be lost, for a caller who has no type to check the result.
-pub(super) fn check_nothing_is_lost(path: &Path, old: &RawValue, new: &RawValue) -> Result<(), String> {
+pub fn check_nothing_is_lost(path: &Path, old: &RawValue, new: &RawValue) -> Result<(), String> {
     match (old, new) {
         (RawValue::Map(old), RawValue::Map(new)) => {
             match lost_value(old, new).or_else(|| lost_case_variant(old, new)) {

@@ -9,18 +9,17 @@ use futures_util::future::BoxFuture;
 use serde::{Deserialize, Serialize};
 use siphasher::sip128::SipHasher13;
 
-use crate::coordination::lock_session::Process;
-use crate::protocol::kv_client::KeyValue;
+use common::process::Process;
 
 mod renewals;
 mod rollout;
 
-pub(super) use self::renewals::LeaseState;
+pub use self::renewals::LeaseState;
 pub use self::renewals::Renewals;
 pub use self::rollout::{Outcome, Rollout, Target};
 
 /// How many paths a list has at most.
-pub(super) const MAX_PATHS: usize = 32;
+pub(crate) const MAX_PATHS: usize = 32;
 /// How many sources with problems a report names at most.
 const MAX_PROBLEMS: usize = 6;
 /// How many characters a path or a name has at most, and how many a reason has.
@@ -148,8 +147,8 @@ struct Record {
 
 impl Report {
     /// Reads any key. `id` is its last part.
-    pub(super) fn read(id: String, kv: &KeyValue) -> Self {
-        let record = (kv.value.len() <= MAX_SIZE).then(|| serde_json::from_slice(&kv.value).ok());
+    pub fn read(id: String, value: &[u8], lease: i64, mod_revision: i64) -> Self {
+        let record = (value.len() <= MAX_SIZE).then(|| serde_json::from_slice(value).ok());
         let record: Record = record.flatten().unwrap_or_default();
         let Record { process, digest, revision, state, refused, hidden, unknown, reason, stopped, ended, .. } = record;
         let known = [ReportState::Applied, ReportState::Refused, ReportState::Failed, ReportState::Starting];
@@ -161,7 +160,7 @@ impl Report {
             since: process.since(),
             digest: shortened(&digest, MAX_NAME),
             // A revision after the report's own is from before the cluster was restored from a backup.
-            revision: if (0..kv.mod_revision).contains(&revision) { revision } else { 0 },
+            revision: if (0..mod_revision).contains(&revision) { revision } else { 0 },
             state: known.into_iter().find(|known| known.as_str() == state).unwrap_or_default(),
             refused: shortened_paths(&refused),
             hidden: shortened_paths(&hidden),
@@ -172,13 +171,13 @@ impl Report {
             stopped,
             announces_end: ended.is_some(),
             ended: ended.unwrap_or_default(),
-            lease: kv.lease,
-            mod_revision: kv.mod_revision,
+            lease,
+            mod_revision,
         }
     }
 
     /// The value of the key, with `process` as the sender.
-    pub(super) fn to_value(&self, process: &Process) -> Vec<u8> {
+    pub fn to_value(&self, process: &Process) -> Vec<u8> {
         let mut record = Record {
             process: process.clone(),
             digest: self.digest.clone(),
@@ -202,7 +201,7 @@ impl Report {
 }
 
 /// The last value of the report of a manager that ends cleanly.
-pub(super) fn marked_as_ended(value: &[u8]) -> Vec<u8> {
+pub fn marked_as_ended(value: &[u8]) -> Vec<u8> {
     let record = Record { ended: Some(true), ..serde_json::from_slice(value).unwrap_or_default() };
     serde_json::to_vec(&record).unwrap_or_default()
 }
@@ -224,28 +223,29 @@ fn shortened_problems(problems: &[SourceProblem]) -> Vec<SourceProblem> {
 }
 
 /// The digest of a stored document. Detects changes and damage, but is no protection against somebody who may write.
-pub(super) fn digest(bytes: &[u8]) -> String {
+pub fn digest(bytes: &[u8]) -> String {
     SipHasher13::new().hash(bytes).as_bytes().map(|byte| format!("{byte:02x}")).concat()
 }
 
 /// Identifies a document in etcd. Its revision does not: each write to any other key increases that.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) struct Stamp {
-    pub(super) digest: String,
+pub struct Stamp {
+    /// Of its keys and values.
+    pub digest: String,
     /// The revision at which it was read.
-    pub(super) revision: i64,
+    pub revision: i64,
     /// The last revision that is known to have changed one of its keys. A read does not show deletions.
-    pub(super) changed_at: i64,
+    pub changed_at: i64,
 }
 
 impl Stamp {
     /// The stamp of a configuration that has no keys.
-    pub(super) fn of_nothing(revision: i64) -> Self {
+    pub(crate) fn of_nothing(revision: i64) -> Self {
         Self { digest: digest(&[]), revision, changed_at: 0 }
     }
 
     /// `self`, or `earlier` if the same document was only read again.
-    pub(super) fn or_unchanged(self, earlier: Option<Self>) -> Self {
+    pub fn or_unchanged(self, earlier: Option<Self>) -> Self {
         // A revision below the earlier one is that of a restored cluster, or unknown if it is 0.
         let is_unchanged = |earlier: &Self| {
             let is_restored = (1..earlier.revision).contains(&self.revision);
@@ -254,7 +254,8 @@ impl Stamp {
         earlier.filter(is_unchanged).unwrap_or(self)
     }
 
-    pub(super) fn report(&self, state: ReportState) -> Report {
+    /// A report about this document, without its sender.
+    pub fn report(&self, state: ReportState) -> Report {
         Report { digest: self.digest.clone(), revision: self.revision, state, ..Report::default() }
     }
 }

@@ -13,14 +13,14 @@ use super::report::Reporter;
 use super::tree::raw_value::RawMap;
 use super::tree::value::Map;
 use super::yaml::Place;
-use crate::base::error::{Error, ErrorKind, Result};
-use crate::base::event_stream::EventStream;
-use crate::base::sync::locked;
-use crate::base::time::SuspendAwareInstant;
-use crate::protocol::watch::Staleness;
+use common::error::{Error, ErrorKind, Result};
+use common::event_stream::EventStream;
+use common::staleness::Staleness;
+use common::sync::locked;
+use common::time::SuspendAwareInstant;
 
 /// Caches a document for the next start of the program.
-pub(super) type Approval = Box<dyn FnOnce() + Send>;
+pub type Approval = Box<dyn FnOnce() + Send>;
 
 /// Stores one configuration document, for example in a file or in etcd.
 ///
@@ -33,7 +33,7 @@ pub(super) type Approval = Box<dyn FnOnce() + Send>;
 /// - ReadOnly: the source does not accept writes.
 /// - Unsupported: the source does not implement the operation.
 ///
-/// If your source wraps an [`EtcdSource`](super::EtcdSource), its manager has no reports, no last accepted settings, and
+/// If your source wraps an `EtcdSource`, its manager has no reports, no last accepted settings, and
 /// no edits in one step.
 ///
 /// # Examples
@@ -178,8 +178,9 @@ pub trait Source: Send + Sync {
     }
 
     /// Returns this source in the form that the configuration manager with this name uses. The manager calls
-    /// [`Source::approval`] for each document that may be cached, so that the program can start while the store (such as
-    /// etcd) is unavailable. A file remembers what the manager has seen of it. None if the source needs no such form.
+    /// [`Source::approval`] for each document that may be cached, so that the program can start while the store (such
+    /// as etcd) is unavailable. A file remembers what the manager has seen of it. None if the source needs no such
+    /// form.
     #[doc(hidden)]
     fn managed(&self, manager: &str) -> Option<Arc<dyn Source>> {
         let _ = manager;
@@ -298,15 +299,15 @@ pub struct PendingLoad(Arc<Mutex<Option<SuspendAwareInstant>>>);
 
 impl PendingLoad {
     /// Notes that a load starts. After a failed load, the earlier start time is kept.
-    pub(super) fn start(&self) {
+    pub(crate) fn start(&self) {
         locked(&self.0).get_or_insert_with(SuspendAwareInstant::now);
     }
 
-    pub(super) fn succeed(&self) {
+    pub(crate) fn succeed(&self) {
         *locked(&self.0) = None;
     }
 
-    pub(super) fn elapsed(&self) -> Option<Duration> {
+    pub(crate) fn elapsed(&self) -> Option<Duration> {
         locked(&self.0).map(SuspendAwareInstant::elapsed)
     }
 }
@@ -325,7 +326,7 @@ pub struct ConfigChange {
 
 /// The name of a configuration without slashes around it, or `config` if it is empty, as in the Go package
 /// go-core/etcd.
-pub(super) fn name_or_default(name: &str) -> &str {
+pub fn name_or_default(name: &str) -> &str {
     match name.trim_matches('/') {
         "" => "config",
         name => name,
@@ -333,7 +334,7 @@ pub(super) fn name_or_default(name: &str) -> &str {
 }
 
 /// The paths whose values differ, sorted: what [`ConfigChange::changed`] contains.
-pub(super) fn changed_paths(before: &Map, after: &Map) -> Vec<String> {
+pub(crate) fn changed_paths(before: &Map, after: &Map) -> Vec<String> {
     let removed = before.keys().filter(|path| !after.contains_key(*path));
     let new = after.iter().filter(|(path, value)| before.get(*path) != Some(value)).map(|(path, _)| path);
     let mut paths: Vec<String> = removed.chain(new).cloned().collect();

@@ -6,15 +6,15 @@
 //! - `list_items`, `change`: what differs between two trees
 //! - `json`: a tree as JSON text
 
-pub(super) mod change;
-pub(super) mod declared_names;
-pub(super) mod flatten;
-pub(super) mod json;
-pub(super) mod key_map;
-pub(super) mod letter_case;
-pub(super) mod list_items;
-pub(super) mod path;
-pub(super) mod path_limit;
-pub(super) mod raw_value;
-pub(super) mod value;
-pub(super) mod value_kind;
+pub(crate) mod change;
+pub(crate) mod declared_names;
+pub mod flatten;
+pub(crate) mod json;
+pub(crate) mod key_map;
+pub mod letter_case;
+pub(crate) mod list_items;
+pub mod path;
+pub mod path_limit;
+pub mod raw_value;
+pub mod value;
+pub mod value_kind;

@@ -11,15 +11,15 @@ use super::tree::value::Map;
 
 /// The values of a document. They also differ if a number or boolean is written in another way.
 #[derive(Clone, Default)]
-pub(super) struct Watched(pub(super) Arc<RawMap>);
+pub struct Watched(pub Arc<RawMap>);
 
 impl Watched {
-    pub(super) fn is_empty(&self) -> bool {
+    pub(crate) fn is_empty(&self) -> bool {
         self.0.entries.is_empty()
     }
 
     /// What [`ConfigChange::changed`](super::ConfigChange::changed) contains if this document follows `before`.
-    pub(super) fn changed_since(&self, before: &Self) -> Vec<String> {
+    pub fn changed_since(&self, before: &Self) -> Vec<String> {
         let [before, after] = differing([&before.0.entries, &self.0.entries]);
         changed_paths(&leaves_unchecked(&before), &leaves_unchecked(&after))
     }

@@ -22,26 +22,27 @@ mod write;
 
 #[cfg(test)]
 pub(crate) use decode::parse;
-pub(crate) use decode::{ParsedYaml, UnexpandedYaml, read, read_file, read_whole, read_word};
+pub use decode::{ParsedYaml, UnexpandedYaml, read, read_word};
+pub(crate) use decode::{read_file, read_whole};
 pub(crate) use edit::{EditError, Heirs, Step, edit_document, json_string, list_steps, write_json};
 pub(crate) use layout::write_document;
 pub(crate) use places::{Place, places_of};
 pub(crate) use read::{MAX_BYTES, MAX_NODES, too_long};
 pub(crate) use resolve::{is_long_integer, plain as plain_value};
 pub(crate) use spaces::in_line as unusual_space_in_line;
-pub(crate) use write::write_inline;
+pub use write::write_inline;
 
 use std::fmt;
 
 /// Why a text is refused, also one in JSON or TOML. Never contains values, which may be secrets.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct YamlError {
+pub struct YamlError {
     /// The line, from 1.
-    pub(crate) line: usize,
+    pub line: usize,
     /// The column in characters, from 1.
-    pub(crate) column: usize,
+    pub column: usize,
     /// The description of the problem.
-    pub(crate) what: String,
+    pub what: String,
 }
 
 impl YamlError {

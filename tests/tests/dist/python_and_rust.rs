@@ -145,7 +145,7 @@ fn the_crate_builds_outside_the_workspace() {
     let mut tar = std::process::Command::new("tar");
     run_checked(tar.arg("xf").arg(packages_dir().join(format!("{name}.crate"))).arg("-C").arg(dir.path()));
     let mut cargo = std::process::Command::new("cargo");
-    cargo.current_dir(dir.path().join(name)).args(["check", "--locked", "--lib"]);
+    cargo.current_dir(dir.path().join(name)).args(["check", "--lib"]);
     cargo.env("PROTOC", root().join("tools/protoc")).env("CARGO_TARGET_DIR", dir.path().join("target"));
     run_checked(gocore_etcd_release::cargo::remove_package_env(&mut cargo));
 }

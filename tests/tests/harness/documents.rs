@@ -111,7 +111,7 @@ fn citations(source: &str) -> Vec<(String, String)> {
 #[test]
 fn each_heading_that_a_reference_cites_exists() {
     let references =
-        [("core/src", "rs"), ("cli/src", "rs"), ("include", "h"), ("include", "hpp"), ("python/gocore_etcd", "py")];
+        [("core", "rs"), ("cli/src", "rs"), ("include", "h"), ("include", "hpp"), ("python/gocore_etcd", "py")];
     for (folder, extension) in references {
         let mut cited = 0;
         for source in sources(Path::new(folder), extension) {

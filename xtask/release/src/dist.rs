@@ -7,14 +7,15 @@ use std::process::Command;
 
 use anyhow::{Context, Result, bail};
 
-use crate::cargo::{cargo, output_of};
+use crate::cargo::output_of;
 use crate::install::{install, install_program};
 use crate::library::{self, Library};
-use crate::paths::{target, workspace};
+use crate::paths::workspace;
 use crate::platform::Platform;
 use crate::{program, python};
 
 mod deb_and_rpm;
+mod rust_crate;
 
 /// The version of everything in the release.
 pub const VERSION: &str = env!("CARGO_PKG_VERSION");
@@ -50,7 +51,7 @@ pub fn make(platforms: &[Platform], profile: &str, out: &Path) -> Result<Vec<Pat
         eprintln!("gocore_etcd: packing the wheel etcd3, the sdist and the crate ...");
         python::etcd3_wheel(staged)?;
         python::sdist(staged)?;
-        package_crate(staged)
+        rust_crate::package(staged)
     })
 }
 
@@ -84,18 +85,15 @@ fn archive(library: &Library, program: &Path, platform: Platform, out: &Path) ->
     install_program(program, platform, &tree)?;
     let project = workspace().join("ffi/install/CMakeLists.txt");
     fs::copy(&project, tree.join("CMakeLists.txt")).with_context(|| project.display().to_string())?;
-    let mut tar = Command::new("tar");
-    tar.args(["--create", "--owner=root:0", "--group=root:0", "--sort=name", "--use-compress-program=gzip -n"]);
-    tar.arg("--file").arg(out.join(format!("{name}.tar.gz"))).arg("--directory").arg(staged.path()).arg(name);
-    output_of(&mut tar).map(drop)
+    pack(staged.path(), &name, &out.join(format!("{name}.tar.gz")))
 }
 
-/// Packages the Rust crate into `out`.
-fn package_crate(out: &Path) -> Result<()> {
-    output_of(&mut cargo(&["package", "--locked", "--package", "gocore-etcd-core", "--no-verify", "--allow-dirty"]))?;
-    let name = format!("gocore-etcd-core-{VERSION}.crate");
-    let made = target().join("package").join(&name);
-    fs::copy(&made, out.join(name)).map(drop).with_context(|| made.display().to_string())
+/// Packs the folder `name` of `parent` into `file`.
+fn pack(parent: &Path, name: &str, file: &Path) -> Result<()> {
+    let mut tar = Command::new("tar");
+    tar.args(["--create", "--owner=root:0", "--group=root:0", "--sort=name", "--use-compress-program=gzip -n"]);
+    tar.arg("--file").arg(file).arg("--directory").arg(parent).arg(name);
+    output_of(&mut tar).map(drop)
 }
 
 /// Writes the checksums of all files, and returns their names.

@@ -21,11 +21,10 @@ pub use etcd3::etcd3_wheel;
 pub use packages::{create_wheels_dir, portable_wheels, sdist, wheel, wheel_for};
 
 /// The files that determine the content of the wheel.
-const SOURCES: [&str; 10] = [
+const SOURCES: [&str; 9] = [
     "Cargo.toml",
     "Cargo.lock",
-    "core/Cargo.toml",
-    "core/src",
+    "core",
     "python/Cargo.toml",
     "python/pyproject.toml",
     "python/README.md",

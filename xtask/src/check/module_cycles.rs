@@ -14,10 +14,10 @@ use anyhow::{Context, Result, bail, ensure};
 use gocore_etcd_release::paths::workspace;
 
 /// The folders of the crates that are checked.
-const CRATES: &[&str] = &["core", "cli", "ffi"];
+const CRATES: &[&str] = &["core", "core/common", "core/settings", "cli", "ffi"];
 
-/// The modules of some folders of the core, from the lowest layer to the highest. Each may use only lower layers, so
-/// those of one layer, such as the capabilities, do not use each other.
+/// The modules of some folders of the crate in `core`, from the lowest layer to the highest. Each may use only lower
+/// layers, so those of one layer, such as the capabilities, do not use each other.
 const LAYERS: &[(&str, &str)] = &[
     (
         "",
@@ -29,8 +29,11 @@ const LAYERS: &[(&str, &str)] = &[
         "https timing wire < http2 < error_class server_features token < identity < endpoints < routing < handle \
           < known_cause < unary < streams < upkeep < connect",
     ),
-    ("config::manager", "merge < fields < setup < layers < mistakes < write < engine < typed"),
 ];
+
+/// The same for the crate in `core/settings`.
+const LAYERS_OF_SETTINGS: &[(&str, &str)] =
+    &[("manager", "merge < fields < setup < layers < mistakes < write < engine < typed")];
 
 /// The names from the crate's root to a module or an item.
 type ItemPath<'a> = Vec<&'a str>;
@@ -52,7 +55,12 @@ fn check_crate(name: &str) -> Result<()> {
     let mut files = BTreeMap::new();
     let sources = workspace().join(name).join("src");
     read(&sources, &sources, &mut files).with_context(|| sources.display().to_string())?;
-    let against_order = if name == "core" { uses_against(LAYERS, &files) } else { Vec::new() };
+    let layers = match name {
+        "core" => LAYERS,
+        "core/settings" => LAYERS_OF_SETTINGS,
+        _ => &[],
+    };
+    let against_order = uses_against(layers, &files);
     ensure!(against_order.is_empty(), "not in the order of LAYERS in {}:\n{}", file!(), against_order.join("\n"));
     match cycle(&files) {
         Some(lines) => bail!("modules in {name}/src use each other in a cycle:\n{}", lines.join("\n")),

@@ -28,7 +28,10 @@ type Files = BTreeMap<PathBuf, Vec<u8>>;
 pub(super) fn prepare(root: &Path, copy: &Path) -> Result<()> {
     let mut core = read(&root.join(CORE))?;
     apply(&mut core, table::ALL)?;
-    core.entry("src/base/simulation.rs".into()).or_default().extend(fs::read(root.join(SWITCH)).context(SWITCH)?);
+    // The switch is in the lowest crate, and is `crate::simulation` in both that have mutations.
+    core.insert("common/src/simulation.rs".into(), fs::read(root.join(SWITCH)).context(SWITCH)?);
+    core.entry("common/src/lib.rs".into()).or_default().extend(b"/// Mutations.\npub mod simulation;\n");
+    core.entry("src/base/simulation.rs".into()).or_default().extend(b"pub use common::simulation::*;\n");
     write(&copy.join(CORE), &core)?;
     for entry in fs::read_dir(root)? {
         let entry = entry?;
@@ -56,7 +59,8 @@ fn apply(core: &mut Files, mutations: &[Mutation]) -> Result<()> {
 }
 
 fn apply_one(core: &mut Files, Mutation { name, file, old, new, .. }: &Mutation) -> Result<()> {
-    let content = core.get_mut(&Path::new("src").join(file)).context("no such file")?;
+    let path = file.strip_prefix("../").map_or_else(|| Path::new("src").join(file), PathBuf::from);
+    let content = core.get_mut(&path).context("no such file")?;
     let source = str::from_utf8(content)?;
     let count = source.matches(old).count();
     ensure!(count == 1, "{old:?} occurs {count} times instead of once");

@@ -15,26 +15,28 @@ tokio::task_local! {
 
 impl Error {
     /// Marks an error whose cause is that etcd has not answered, has no leader or has timed out.
-    pub(crate) fn caused_by_outage(mut self) -> Self {
+    #[doc(hidden)]
+    pub fn caused_by_outage(mut self) -> Self {
         self.0.is_outage = true;
         note_outcome(Some(&self));
         self
     }
 
     /// Whether an outage of etcd has caused it, so that the work of a leader that fails with it runs again.
-    pub(crate) fn is_outage(&self) -> bool {
+    #[doc(hidden)]
+    pub fn is_outage(&self) -> bool {
         self.0.is_outage
     }
 }
 
 /// Records how a call of the current task has ended, for [`with_last_outage`].
-pub(crate) fn note_outcome(error: Option<&Error>) {
+pub fn note_outcome(error: Option<&Error>) {
     // Fails outside the work of a leader, where nobody asks.
     let _ = LAST_OUTAGE.try_with(|last| last.set(error.filter(|error| error.is_outage()).cloned()));
 }
 
 /// Runs `work`. Also returns the error of its last call, if that has failed because of an outage.
-pub(crate) fn with_last_outage<T>(work: impl Future<Output = T>) -> impl Future<Output = (T, Option<Error>)> {
+pub fn with_last_outage<T>(work: impl Future<Output = T>) -> impl Future<Output = (T, Option<Error>)> {
     // Boxed before it becomes part of other futures, which would copy it.
     let work = Box::pin(work);
     LAST_OUTAGE.scope(Cell::new(None), async { (work.await, LAST_OUTAGE.with(Cell::take)) })
@@ -42,23 +44,21 @@ pub(crate) fn with_last_outage<T>(work: impl Future<Output = T>) -> impl Future<
 
 /// Counts the requests whose answer an operation awaits. Its timeout drops them, so they cannot mark their own errors.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct PendingRequests(#[cfg_attr(not(feature = "bridge"), expect(dead_code))] Arc<()>);
+pub struct PendingRequests(Arc<()>);
 
 impl PendingRequests {
     /// Counts a request of the current operation, if there is one, until the result is dropped.
-    pub(crate) fn add_one() -> Option<Self> {
+    pub fn add_one() -> Option<Self> {
         PENDING_REQUESTS.try_with(Self::clone).ok()
     }
 
     /// Runs an operation, and counts its requests.
-    #[cfg(feature = "bridge")]
-    pub(crate) fn count_in<F: Future>(operation: F) -> impl Future<Output = F::Output> {
+    pub fn count_in<F: Future>(operation: F) -> impl Future<Output = F::Output> {
         PENDING_REQUESTS.scope(Self::default(), operation)
     }
 
     /// Whether the current operation awaits an answer.
-    #[cfg(feature = "bridge")]
-    pub(crate) fn exist() -> bool {
+    pub fn exist() -> bool {
         PENDING_REQUESTS.try_with(|requests| Arc::strong_count(&requests.0) > 1).unwrap_or(false)
     }
 }

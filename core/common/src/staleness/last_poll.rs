@@ -8,14 +8,14 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
-use crate::base::time::SuspendAwareInstant;
+use crate::time::SuspendAwareInstant;
 
 /// The timers of a stream with watches wake its task every second. This is the time within which it notices silence.
 const MAX_PAUSE: Duration = Duration::from_secs(6);
 
 /// Until when the task has run without a long pause. Clones share it.
 #[derive(Clone, Debug, Default)]
-pub(super) struct LastPoll(Arc<Times>);
+pub struct LastPoll(Arc<Times>);
 
 /// In nanoseconds.
 #[derive(Debug, Default)]
@@ -29,12 +29,12 @@ struct Times {
 
 impl LastPoll {
     /// The stream gets its first watch, or has an answer from after the pause.
-    pub(super) fn end_pause(&self, now: SuspendAwareInstant) {
+    pub fn end_pause(&self, now: SuspendAwareInstant) {
         self.0.unpaused_until.fetch_max(now.as_nanos(), Ordering::Relaxed);
     }
 
     /// etcd has answered a request that was sent at `asked_at` or later.
-    pub(super) fn record_answer(&self, asked_at: SuspendAwareInstant, now: SuspendAwareInstant) {
+    pub fn record_answer(&self, asked_at: SuspendAwareInstant, now: SuspendAwareInstant) {
         // The process may have been stopped within this poll.
         self.record(now);
         if !self.has_resumed_after(asked_at) {
@@ -43,7 +43,7 @@ impl LastPoll {
     }
 
     /// Whether the task is in a pause that only a request from after `asked_at` can end.
-    pub(super) fn needs_request_after(&self, asked_at: SuspendAwareInstant) -> bool {
+    pub fn needs_request_after(&self, asked_at: SuspendAwareInstant) -> bool {
         self.has_resumed_after(asked_at) && self.paused_since(SuspendAwareInstant::now()).is_some()
     }
 
@@ -52,7 +52,7 @@ impl LastPoll {
     }
 
     /// The task runs. That alone does not end a pause: changes may be waiting, or the connection may be dead.
-    pub(super) fn record(&self, now: SuspendAwareInstant) {
+    pub fn record(&self, now: SuspendAwareInstant) {
         let previous = SuspendAwareInstant::from_nanos(self.0.polled_at.swap(now.as_nanos(), Ordering::Relaxed));
         if now.duration_since(previous) > MAX_PAUSE {
             self.0.resumed_at.store(now.as_nanos(), Ordering::Relaxed);
@@ -63,7 +63,7 @@ impl LastPoll {
     }
 
     /// The start of a pause that has not ended.
-    pub(super) fn paused_since(&self, now: SuspendAwareInstant) -> Option<SuspendAwareInstant> {
+    pub(crate) fn paused_since(&self, now: SuspendAwareInstant) -> Option<SuspendAwareInstant> {
         let last = SuspendAwareInstant::from_nanos(self.0.unpaused_until.load(Ordering::Relaxed));
         (now.duration_since(last) > MAX_PAUSE).then_some(last)
     }

@@ -4,8 +4,8 @@ use serde::de::value::StrDeserializer;
 use serde::de::{DeserializeSeed, Deserializer, EnumAccess, IntoDeserializer, SeqAccess, VariantAccess, Visitor};
 
 use super::{Cause, Kind, Mismatch, Node, Recorder, fields};
-use crate::config::tree::raw_value::{RawMap, RawValue};
-use crate::config::tree::value::Map;
+use crate::tree::raw_value::{RawMap, RawValue};
+use crate::tree::value::Map;
 
 /// Deserializes a list. The type must take all items: an array or a tuple stops asking when it is full.
 pub(super) fn visit_list<'de, V: Visitor<'de>>(

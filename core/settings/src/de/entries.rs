@@ -13,8 +13,8 @@ use serde::de::{DeserializeSeed, Deserializer, Error, MapAccess, Visitor};
 use serde::forward_to_deserialize_any;
 
 use super::{Asked, Kind, Mismatch, Node, Recorder, fields};
-use crate::base::escape::escape;
-use crate::config::tree::raw_value::{EntriesIter, RawMap, RawValue};
+use crate::tree::raw_value::{EntriesIter, RawMap, RawValue};
+use common::escape::escape;
 
 pub(super) struct Entries<'de> {
     /// The maps being read, the innermost last, each with the path that leads to it.
@@ -135,7 +135,8 @@ fn warn_of_unused(key: &str, map: &RawMap, names: &[&'static str]) {
         let is_field = names.contains(&fields::matching_name(name, names));
         let is_structure = matches!(value, RawValue::Map(map) if has_one_of(names, map));
         if !is_field && (is_structure || !has_field) {
-            tracing::warn!(
+            log!(
+                WARN,
                 "{key:?}: {name:?} is not a field there, and is ignored; if {} is one key, save it again",
                 escape(format_args!("{key}.{name}"))
             );

@@ -5,8 +5,8 @@ use std::collections::{HashMap, HashSet};
 use serde::de::{DeserializeSeed, Error, MapAccess};
 
 use super::{Mismatch, Node, Recorder};
-use crate::config::tree::letter_case::{normalize_name, resolve};
-use crate::config::tree::raw_value::{Entries, EntriesIter};
+use crate::tree::letter_case::{normalize_name, resolve};
+use crate::tree::raw_value::{Entries, EntriesIter};
 
 /// The variant with this name, ignoring case, `_` and `-`, or the name itself if there is none.
 pub(super) fn matching_name<'a>(name: &'a str, variants: &[&'static str]) -> &'a str {

@@ -4,9 +4,9 @@ use std::fmt;
 
 use serde::de::{Expected, Unexpected};
 
-use crate::base::secrets::is_secret_name;
-use crate::config::tree::path::{Path, Step};
-use crate::config::tree::value::{Map, Value};
+use crate::tree::path::{Path, Step};
+use crate::tree::value::{Map, Value};
+use common::secrets::is_secret_name;
 
 const MASK: &str = "***";
 /// Stands for the mask while inputs are replaced. It is one character, so no input can make it grow.

@@ -1,7 +1,7 @@
 //! Reads numbers and booleans from strings, and integers from floats.
 
-use crate::config::tree::value::Value;
-use crate::config::yaml::is_long_integer;
+use crate::tree::value::Value;
+use crate::yaml::is_long_integer;
 
 /// Accepts the words of Go's `strconv.ParseBool`, which the Go package go-core/etcd uses for environment variables, and
 /// those of YAML.

@@ -4,8 +4,8 @@ use std::net::IpAddr;
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 
-use crate::config::tree::flatten::unflatten;
-use crate::config::{Document, Value};
+use crate::tree::flatten::unflatten;
+use crate::{Document, Value};
 
 fn read<T: DeserializeOwned>(json: &str) -> Result<T, String> {
     Document::from_json(json).unwrap().to().map_err(|error| error.to_string())
@@ -207,7 +207,7 @@ fn the_message_of_a_type_never_has_its_input() {
         let errors = [
             document.to::<HashMap<String, Vec<Quoting>>>().unwrap_err(),
             document.to::<Flat>().unwrap_err(),
-            crate::config::lookup::typed_at::<Quoting>(&document, "url.0").unwrap_err(),
+            crate::lookup::typed_at::<Quoting>(&document, "url.0").unwrap_err(),
         ];
         for error in errors.map(|error| error.to_string()) {
             let (_, rest) = error.trim_end_matches("key=url.0").split_once("refused: ").unwrap();

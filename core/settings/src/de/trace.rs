@@ -2,7 +2,7 @@
 
 use std::cell::RefCell;
 
-use crate::config::tree::value::{Map, Value};
+use crate::tree::value::{Map, Value};
 
 /// What a type has asked for.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]

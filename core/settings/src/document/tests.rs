@@ -3,7 +3,7 @@ use std::collections::HashMap;
 use serde::{Deserialize, Serialize};
 
 use super::*;
-use crate::config::tree::flatten::unflatten;
+use crate::tree::flatten::unflatten;
 
 #[derive(Debug, PartialEq, Serialize, Deserialize)]
 struct Settings {

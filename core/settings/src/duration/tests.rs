@@ -3,7 +3,7 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use crate::config::Document;
+use crate::Document;
 
 #[derive(Debug, PartialEq, Serialize, Deserialize)]
 struct Settings {

@@ -5,11 +5,11 @@
 
 use std::collections::BTreeSet;
 
-use crate::config::tree::json;
-use crate::config::tree::letter_case::resolve_key;
-use crate::config::tree::list_items::{Origins, nodes, path_below, scalars};
-use crate::config::tree::raw_value::default_for_any_item;
-use crate::config::tree::value::Value;
+use crate::tree::json;
+use crate::tree::letter_case::resolve_key;
+use crate::tree::list_items::{Origins, nodes, path_below, scalars};
+use crate::tree::raw_value::default_for_any_item;
+use crate::tree::value::Value;
 
 /// A changed list, and the two lists that it is compared with.
 #[derive(Clone, Copy)]

@@ -1,9 +1,9 @@
 use proptest::prelude::*;
 
 use super::*;
-use crate::config::tree::change::tests::apply;
-use crate::config::tree::letter_case::NAMES_READ;
-use crate::config::yaml;
+use crate::tree::change::tests::apply;
+use crate::tree::letter_case::NAMES_READ;
+use crate::yaml;
 
 fn map(text: &str) -> Map {
     match yaml::parse(text) {

@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 // `File::try_lock` needs a newer Rust than we ask for.
 use rustix::fs::{FlockOperation, flock};
 
-use crate::base::time::Deadline;
+use common::time::Deadline;
 
 /// How long a save without a timeout waits for the lock.
 const DEFAULT_TIMEOUT: Duration = Duration::from_secs(10);
@@ -52,7 +52,7 @@ impl DirectoryLock {
             Ok(lock) => Ok(Some(lock)),
             Err(error) if error.kind() == io::ErrorKind::WouldBlock => Err(StillLocked),
             Err(error) => {
-                tracing::debug!(%error, "saving without a lock on the directory");
+                log!(DEBUG, %error, "saving without a lock on the directory");
                 Ok(None)
             }
         }
@@ -76,7 +76,7 @@ impl Drop for DirectoryLock {
     /// Closing would not release the lock if the process has forked meanwhile.
     fn drop(&mut self) {
         if let Err(error) = flock(&self.0, FlockOperation::Unlock) {
-            tracing::debug!(%error, "unlocking the directory failed");
+            log!(DEBUG, %error, "unlocking the directory failed");
         }
     }
 }

@@ -8,13 +8,13 @@ use tokio::time::{Instant, sleep_until};
 
 use super::notifications::Notifications;
 use super::{FileSource, LOAD, OPEN_WRITER, SeenContent};
-use crate::base::error::{Error, ErrorKind, Result};
-use crate::base::sync::locked;
-use crate::base::tasks::PendingRead;
-use crate::config::document::Document;
-use crate::config::source::{ConfigChange, PendingLoad, SourceWatch};
-use crate::config::tree::raw_value::{PartlyRead, RawMap};
-use crate::config::watched::Watched;
+use crate::document::Document;
+use crate::source::{ConfigChange, PendingLoad, SourceWatch};
+use crate::tree::raw_value::{PartlyRead, RawMap};
+use crate::watched::Watched;
+use common::error::{Error, ErrorKind, Result};
+use common::pending_read::PendingRead;
+use common::sync::locked;
 
 /// Saving a file causes several events. The file is read once there has been no event for this long. Further events
 /// postpone that by at most `MAX_DEBOUNCE_DELAY`.
@@ -149,7 +149,7 @@ impl FileWatch {
         self.pending_load.start();
         let is_overdue = self.pending_load.elapsed().is_some_and(|time| time >= READ_INTERVAL);
         if is_overdue && !std::mem::replace(&mut self.has_warned_of_writer, true) {
-            tracing::warn!(file = self.source.state.display_path, "{OPEN_WRITER}");
+            log!(WARN, file = self.source.state.display_path, "{OPEN_WRITER}");
         }
     }
 

@@ -4,12 +4,12 @@ use std::path::Path;
 use std::str::FromStr;
 
 use super::{json, toml};
-use crate::base::error::{Error, Result};
-use crate::config::tree::path::Path as KeyPath;
-use crate::config::tree::raw_value::{Entries, RawMap, RawValue};
-use crate::config::tree::value::Value;
-use crate::config::tree::value_kind::ValueKind;
-use crate::config::yaml;
+use crate::tree::path::Path as KeyPath;
+use crate::tree::raw_value::{Entries, RawMap, RawValue};
+use crate::tree::value::Value;
+use crate::tree::value_kind::ValueKind;
+use crate::yaml;
+use common::error::{Error, Result};
 
 /// The format of a settings file. `parse` takes `yaml`, `yml`, `json` and `toml`, in any letter case.
 ///

@@ -5,11 +5,11 @@ use std::fmt;
 
 use serde::de::{DeserializeSeed, Deserializer, Error, IgnoredAny, MapAccess, SeqAccess, Visitor};
 
-use crate::config::tree::flatten::MAX_DEPTH;
-use crate::config::tree::json::blank_comments;
-use crate::config::tree::raw_value::{Entries, RawMap, RawValue};
-use crate::config::tree::value::Value;
-use crate::config::yaml::{self, EditError, Heirs, MAX_NODES, YamlError};
+use crate::tree::flatten::MAX_DEPTH;
+use crate::tree::json::blank_comments;
+use crate::tree::raw_value::{Entries, RawMap, RawValue};
+use crate::tree::value::Value;
+use crate::yaml::{self, EditError, Heirs, MAX_NODES, YamlError};
 
 /// Not by the reader of YAML, which takes `{"a": }` for null, and `{"a": tru}` for a string.
 pub(super) fn read(text: &str) -> Result<Entries, YamlError> {

@@ -14,7 +14,7 @@ use self::writer::{Action, Writer};
 use super::links;
 use super::secrets::{DATA_LINK, Secrets};
 use super::state::FileState;
-use crate::base::sync::locked;
+use common::sync::locked;
 
 #[cfg_attr(target_os = "linux", path = "notifications/linux.rs")]
 #[cfg_attr(not(target_os = "linux"), path = "notifications/portable.rs")]
@@ -105,7 +105,7 @@ impl Notifications {
             Err(error) => {
                 state.watched = None;
                 if !std::mem::replace(&mut state.has_warned, true) {
-                    tracing::warn!(%error, file = file_state.display_path, "the system sends no notifications of changes: the file is read every 2 s");
+                    log!(WARN, %error, file = file_state.display_path, "the system sends no notifications of changes: the file is read every 2 s");
                 }
                 false
             }

@@ -14,7 +14,7 @@ pub(super) fn copy_permissions(file: &File, previous: &Path, before: &fs::Metada
         && fchown(file, Some(before.uid()), Some(before.gid())).is_err()
         && let Err(error) = fchown(file, None, Some(before.gid()))
     {
-        tracing::debug!(%error, "the group of the configuration file could not be kept");
+        log!(DEBUG, %error, "the group of the configuration file could not be kept");
         has_same_group = false;
     }
     // The permissions of the old group must not apply to another group.
@@ -54,7 +54,7 @@ fn copy_acl(file: &File, previous: &Path, has_same_owner: bool, group_limit: u8)
         Err(_) if matches!(fgetxattr(file, NAME, &mut acl[..]), Ok(MIN_SIZE..)) => group_limit,
         Err(error) => {
             let file = previous.display();
-            tracing::warn!(%error, %file, "the ACL of the configuration file could not be kept");
+            log!(WARN, %error, %file, "the ACL of the configuration file could not be kept");
             group
         }
     }

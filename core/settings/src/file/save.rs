@@ -69,6 +69,6 @@ fn directory(file: &Path) -> &Path {
 /// Makes the renaming of a file durable. Some file systems do not support that, but the file is already in place.
 fn sync_directory(directory: &Path) {
     if let Err(error) = File::open(directory).and_then(|directory| directory.sync_all()) {
-        tracing::debug!(%error, directory = %directory.display(), "the directory could not be synced");
+        log!(DEBUG, %error, directory = %directory.display(), "the directory could not be synced");
     }
 }

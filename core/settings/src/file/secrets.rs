@@ -9,16 +9,16 @@ use std::{fmt, io};
 
 use super::LOAD;
 use super::state::FileState;
-use crate::base::encoding::decode_text;
-use crate::base::error::{Error, ErrorKind, Result, printable};
-use crate::base::sync::locked;
-use crate::config::document::Document;
-use crate::config::source::SecretFields;
-use crate::config::tree::letter_case::normalize_name;
-use crate::config::tree::path::Node;
-use crate::config::tree::raw_value::{Entries, RawMap};
-use crate::config::tree::value::Value;
-use crate::config::yaml::MAX_BYTES;
+use crate::document::Document;
+use crate::source::SecretFields;
+use crate::tree::letter_case::normalize_name;
+use crate::tree::path::Node;
+use crate::tree::raw_value::{Entries, RawMap};
+use crate::tree::value::Value;
+use crate::yaml::MAX_BYTES;
+use common::encoding::decode_text;
+use common::error::{Error, ErrorKind, Result, printable};
+use common::sync::locked;
 
 /// Kubernetes puts all files of a Secret into a new directory, and then replaces this link to it.
 pub(super) const DATA_LINK: &str = "..data";
@@ -64,7 +64,7 @@ impl Secrets {
         Self { fields: Some(fields), ..Self::default() }
     }
 
-    /// See [`Source::secret_keys`](crate::config::Source::secret_keys).
+    /// See [`Source::secret_keys`](crate::Source::secret_keys).
     pub(super) fn keys(&self) -> Vec<String> {
         locked(&self.history).keys.iter().cloned().collect()
     }
@@ -176,9 +176,9 @@ fn directory_error(state: &FileState, error: io::Error) -> Error {
 /// Such a directory often has the files of other libraries too.
 fn log_unused(directory: &str, files: &BTreeSet<String>, are_all: bool) {
     if are_all {
-        tracing::warn!(?files, directory, "no file has the name of a setting, so none is read");
+        log!(WARN, ?files, directory, "no file has the name of a setting, so none is read");
     } else {
-        tracing::info!(?files, directory, "files without the name of a setting are not read");
+        log!(INFO, ?files, directory, "files without the name of a setting are not read");
     }
 }
 

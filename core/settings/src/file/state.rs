@@ -10,11 +10,11 @@ use std::time::Duration;
 
 use super::format::FileFormat;
 use super::{LOAD, NO_FORMAT, passed_over, text};
-use crate::base::error::{Error, ErrorKind, Result};
-use crate::base::sync::locked;
-use crate::config::document::Document;
-use crate::config::tree::raw_value::RawMap;
-use crate::config::yaml::{self, Place};
+use crate::document::Document;
+use crate::tree::raw_value::RawMap;
+use crate::yaml::{self, Place};
+use common::error::{Error, ErrorKind, Result};
+use common::sync::locked;
 
 const MAKE_OPTIONAL: &str = "to start without it, make it optional, as `FileSource(…, optional=True)` \
                              does in Python, `optional` in Rust and `set_optional` in C and C++; a manager takes that \
@@ -58,7 +58,7 @@ impl FileState {
         let display_path = file.display().to_string();
         let directory_advice = file.parent().and_then(passed_over::advice_for_tilde);
         if let Some(advice) = &directory_advice {
-            tracing::warn!(file = display_path, "{advice}");
+            log!(WARN, file = display_path, "{advice}");
         }
         Self {
             // Otherwise it would be another file after the program has changed its directory.
@@ -148,7 +148,7 @@ impl FileState {
     fn warn(&self, warnings: &[String]) {
         let mut last_logged = locked(&self.warnings);
         if *last_logged != warnings {
-            warnings.iter().for_each(|warning| tracing::warn!(file = self.display_path, "{warning}"));
+            warnings.iter().for_each(|warning| log!(WARN, file = self.display_path, "{warning}"));
             *last_logged = warnings.to_vec();
         }
     }

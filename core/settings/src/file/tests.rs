@@ -6,7 +6,7 @@ use std::path::PathBuf;
 use tempfile::TempDir;
 
 use super::*;
-use crate::config::{Value, yaml};
+use crate::{Value, yaml};
 
 struct Fixture {
     directory: TempDir,

@@ -2,12 +2,12 @@
 
 use super::format::FileFormat;
 use super::{json, toml};
-use crate::base::encoding::{Encoding, decode_text};
-use crate::base::error::{Error, ErrorKind, Result};
-use crate::config::document::Document;
-use crate::config::tree::raw_value::{RawMap, RawValue};
-use crate::config::watched::Watched;
-use crate::config::yaml::{self, EditError, Heirs, ParsedYaml, Place, YamlError};
+use crate::document::Document;
+use crate::tree::raw_value::{RawMap, RawValue};
+use crate::watched::Watched;
+use crate::yaml::{self, EditError, Heirs, ParsedYaml, Place, YamlError};
+use common::encoding::{Encoding, decode_text};
+use common::error::{Error, ErrorKind, Result};
 
 /// The text of a file, and the encoding in which it is written back.
 pub(super) struct FileText {
@@ -32,12 +32,7 @@ pub(super) fn decode(bytes: &[u8]) -> Result<FileText, YamlError> {
 }
 
 /// Returns the content of a file with the document `wanted`, and with its own comments, order, format and encoding.
-pub(in crate::config) fn edit(
-    bytes: &[u8],
-    format: FileFormat,
-    wanted: &RawMap,
-    heirs: Heirs,
-) -> Result<Vec<u8>, EditError> {
+pub(crate) fn edit(bytes: &[u8], format: FileFormat, wanted: &RawMap, heirs: Heirs) -> Result<Vec<u8>, EditError> {
     let FileText { text, encoding } = decode(bytes).map_err(|_| EditError::Impossible)?;
     let text = match format {
         // This editor checks its result itself.

@@ -14,11 +14,11 @@ use toml_parser::lexer::TokenKind;
 
 pub(super) use self::edit::edit;
 pub(super) use self::write::document as write;
-use crate::config::tree::flatten::MAX_DEPTH;
-use crate::config::tree::path::index;
-use crate::config::tree::raw_value::{Entries, RawValue};
-use crate::config::tree::value::Value;
-use crate::config::yaml::{self, MAX_NODES, Place, YamlError};
+use crate::tree::flatten::MAX_DEPTH;
+use crate::tree::path::index;
+use crate::tree::raw_value::{Entries, RawValue};
+use crate::tree::value::Value;
+use crate::yaml::{self, MAX_NODES, Place, YamlError};
 
 /// `key = 1` and its line break are four tokens, and two nodes in YAML.
 const MAX_TOKENS: usize = 2 * MAX_NODES;

@@ -7,12 +7,12 @@ use super::directory_lock::{DirectoryLock, LockWait, StillLocked};
 use super::save::NewFile;
 use super::state::FileState;
 use super::{SAVE, text};
-use crate::base::error::{Error, ErrorKind, Result};
-use crate::config::document::Document;
-use crate::config::patch::Patch;
-use crate::config::tree::flatten::{check_depth, check_size};
-use crate::config::tree::raw_value::RawMap;
-use crate::config::yaml::{EditError, Heirs};
+use crate::document::Document;
+use crate::patch::Patch;
+use crate::tree::flatten::{check_depth, check_size};
+use crate::tree::raw_value::RawMap;
+use crate::yaml::{EditError, Heirs};
+use common::error::{Error, ErrorKind, Result};
 
 /// How often a file is changed again if other programs keep saving it.
 const MAX_TRIES: usize = 100;

@@ -1,9 +1,9 @@
 use proptest::prelude::*;
 
 use super::*;
-use crate::config::tree::declared_names::Names;
-use crate::config::tree::letter_case::NAMES_READ;
-use crate::config::tree::value::Map;
+use crate::tree::declared_names::Names;
+use crate::tree::letter_case::NAMES_READ;
+use crate::tree::value::Map;
 
 const NAME: &str = r"a|A|b|a_b|aB|a-b|0|1|a\.b|a\[0\]|\[0\]|";
 

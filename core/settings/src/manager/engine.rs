@@ -47,12 +47,12 @@ use super::layers::Stack;
 use super::layers::active::{ActiveConfig, READ};
 use super::mistakes::origins;
 use super::setup::{RustType, Settings, Setup};
-use crate::base::error::{Error, ErrorKind, Result};
-use crate::base::time::{Backoff, Deadline};
-use crate::config::document::Document;
-use crate::config::file::OPEN_WRITER;
-use crate::config::report::Reporter;
-use crate::config::tree::declared_names::TypeRule;
+use crate::document::Document;
+use crate::file::OPEN_WRITER;
+use crate::report::Reporter;
+use crate::tree::declared_names::TypeRule;
+use common::error::{Error, ErrorKind, Result};
+use common::time::{Backoff, Deadline};
 /// How long a watch may be without a connection, or wait for a load, before that is an error. A restarted server is
 /// back by then.
 const MAX_RECONNECT_TIME: Duration = Duration::from_secs(3);
@@ -198,11 +198,11 @@ impl<V: Clone + Send + Sync + 'static> Engine<V> {
         error
     }
 
-    /// Loads all sources. If the program has asked for it and nothing is stored in the base, saves the defaults; if that
-    /// fails, they apply anyway, and the reason is logged.
+    /// Loads all sources. If the program has asked for it and nothing is stored in the base, saves the defaults; if
+    /// that fails, they apply anyway, and the reason is logged.
     ///
-    /// If an optional source, or an overlay that has answered before, cannot be reached, its last known values are used,
-    /// if any. [`Engine::last_error`] reports the error, unless a watch will report its changes.
+    /// If an optional source, or an overlay that has answered before, cannot be reached, its last known values are
+    /// used, if any. [`Engine::last_error`] reports the error, unless a watch will report its changes.
     ///
     /// # Errors
     /// Those of loading the other sources; if the caller has a timeout, a retryable one only after that. NotFound for
@@ -250,7 +250,7 @@ impl<V: Clone + Send + Sync + 'static> Engine<V> {
             && error.is_retryable()
             && deadline.remaining().map_or(waits_for_ever, |left| left > MIN_PAUSE)
         {
-            tracing::warn!(%error, name = self.settings().name, "the configuration cannot be read yet; trying again");
+            log!(WARN, %error, name = self.settings().name, "the configuration cannot be read yet; trying again");
             let pause = pauses.next_pause().min(deadline.remaining().unwrap_or(Duration::MAX) / 2);
             let again = tokio::time::sleep(pause).then(|()| self.read_sources(purpose));
             let closed = select_all(self.settings().sources.iter().map(|source| source.closed()));
@@ -266,8 +266,8 @@ impl<V: Clone + Send + Sync + 'static> Engine<V> {
     }
 
     /// Call this if no watch is started because [`Engine::read_to_watch`] or its candidate has failed. If that was a
-    /// refusal or a source that cannot be read, its report stays in etcd for one TTL, also after the program has exited.
-    /// Returns within a second.
+    /// refusal or a source that cannot be read, its report stays in etcd for one TTL, also after the program has
+    /// exited. Returns within a second.
     pub async fn report_failed_start(&self) {
         self.0.report_failed_start().await;
     }

@@ -17,11 +17,11 @@ pub(super) mod variables;
 
 use serde::Deserialize;
 
-use crate::base::duration::parse_duration;
-use crate::config::de::Node;
-use crate::config::tree::raw_value::RawValue;
-use crate::config::tree::value::{Map, Value};
-use crate::config::yaml;
+use crate::de::Node;
+use crate::tree::raw_value::RawValue;
+use crate::tree::value::{Map, Value};
+use crate::yaml;
+use common::duration::parse_duration;
 
 /// A value of the settings, or a section of them.
 #[derive(Clone, Debug, Default)]

@@ -22,13 +22,13 @@ use self::source_state::SourceState;
 use super::fields::environment::{Environment, VariableNames};
 use super::merge::{merge, merge_into, with_key_spelling_of};
 use super::setup::not_in;
-use crate::base::error::{Error, ErrorKind, Result};
-use crate::base::time::SuspendAwareInstant;
-use crate::config::document::Document;
-use crate::config::source::{ConfigChange, SourceWatch};
-use crate::config::tree::declared_names::Names;
-use crate::config::tree::raw_value::RawMap;
-use crate::config::tree::value::Map;
+use crate::document::Document;
+use crate::source::{ConfigChange, SourceWatch};
+use crate::tree::declared_names::Names;
+use crate::tree::raw_value::RawMap;
+use crate::tree::value::Map;
+use common::error::{Error, ErrorKind, Result};
+use common::time::SuspendAwareInstant;
 
 /// Determines which of two configurations is newer.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -100,7 +100,8 @@ impl Layers {
         Self { names, sources: (0..sources).map(|_| SourceState::default()).collect(), ..Self::default() }
     }
 
-    /// Forgets everything but the flags and the variables of the class. Returns the generation of the defaults, which apply now.
+    /// Forgets everything but the flags and the variables of the class. Returns the generation of the defaults, which
+    /// apply now.
     pub(super) fn reset(&mut self) -> Generation {
         let generation = Generation { reset_count: self.reset_count() + 1, number: self.generation.number + 1 };
         let (flags, class_variables) = (self.flags.take(), std::mem::take(&mut self.class_variables));

@@ -12,13 +12,13 @@ mod sections;
 use std::sync::Arc;
 
 use self::known::Known;
-use crate::config::tree::declared_names::Names;
-use crate::config::tree::key_map::KeyMap;
-use crate::config::tree::letter_case::{lower, normalize_name, resolve_key};
-use crate::config::tree::path::Node;
-use crate::config::tree::raw_value::{Entries, RawMap, RawValue, Replaced};
-use crate::config::tree::value::Value;
-use crate::config::tree::value_kind::ValueKind;
+use crate::tree::declared_names::Names;
+use crate::tree::key_map::KeyMap;
+use crate::tree::letter_case::{lower, normalize_name, resolve_key};
+use crate::tree::path::Node;
+use crate::tree::raw_value::{Entries, RawMap, RawValue, Replaced};
+use crate::tree::value::Value;
+use crate::tree::value_kind::ValueKind;
 
 /// With how many keys a key is compared that has the same letters. A document may have any number of them.
 pub(super) const MAX_SPELLINGS: usize = 16;

@@ -12,18 +12,18 @@ use super::fields::secret_files::{FieldsOfType, KnownFields};
 use super::fields::type_names::{self, Shape};
 use super::fields::variables::ReadVariables;
 use super::merge::{merge, with_key_spelling_of};
-use crate::base::error::{Error, Result};
-use crate::config::document::Document;
-use crate::config::edit::{find_with, without_defaults};
-use crate::config::file::{FileFormat, FileSource};
-use crate::config::source::{SecretFields, Source, name_or_default};
-use crate::config::tree::change::Change;
-use crate::config::tree::declared_names::{Names, TypeRule};
-use crate::config::tree::flatten::check_depth;
-use crate::config::tree::letter_case::normalize_name;
-use crate::config::tree::path::{KeyIndex, value_at};
-use crate::config::tree::raw_value::{RawMap, RawValue, Variant};
-use crate::config::tree::value::{Map, Value};
+use crate::document::Document;
+use crate::edit::{find_with, without_defaults};
+use crate::file::{FileFormat, FileSource};
+use crate::source::{SecretFields, Source, name_or_default};
+use crate::tree::change::Change;
+use crate::tree::declared_names::{Names, TypeRule};
+use crate::tree::flatten::check_depth;
+use crate::tree::letter_case::normalize_name;
+use crate::tree::path::{KeyIndex, value_at};
+use crate::tree::raw_value::{RawMap, RawValue, Variant};
+use crate::tree::value::{Map, Value};
+use common::error::{Error, Result};
 
 /// The settings of a manager.
 #[derive(Clone, Default)]

@@ -2,8 +2,8 @@ use serde::Deserialize;
 use serde_json::{Value as Json, json};
 
 use super::*;
-use crate::config::FileSource;
-use crate::config::tree::letter_case::NAMES_READ;
+use crate::FileSource;
+use crate::tree::letter_case::NAMES_READ;
 
 /// The defaults and the file, for a number of names.
 type Shape = fn(usize) -> (Json, Json);

@@ -1,5 +1,5 @@
 use super::*;
-use crate::config::Document;
+use crate::Document;
 
 fn document(yaml: &str) -> RawMap {
     (*Document::from_yaml(yaml).unwrap().raw()).clone()

@@ -7,13 +7,15 @@ use std::time::{Duration, Instant};
 
 /// What etcd has said about a lease.
 #[derive(Clone, Copy, Debug)]
-pub(in crate::config) struct LeaseState {
-    pub(in crate::config) asked: Instant,
-    pub(in crate::config) answered: Instant,
+pub struct LeaseState {
+    /// When the request was sent.
+    pub asked: Instant,
+    /// When its response arrived.
+    pub answered: Instant,
     /// The remaining time, rounded down to seconds.
-    pub(in crate::config) ttl: u32,
+    pub ttl: u32,
     /// A new leader of etcd extends all leases, so only states of one term can be compared.
-    pub(in crate::config) raft_term: u64,
+    pub raft_term: u64,
 }
 
 impl LeaseState {
@@ -41,7 +43,8 @@ impl Renewals {
         lease == 0 || self.renewed.contains(&lease)
     }
 
-    pub(in crate::config) fn record(&mut self, lease: i64, state: LeaseState) {
+    /// Takes note of an answer. A lease counts as renewed once its expiry has certainly moved.
+    pub fn record(&mut self, lease: i64, state: LeaseState) {
         let known = self.open.entry(lease).or_insert(state);
         if known.raft_term != state.raft_term || state.latest_expiry() < known.latest_expiry() {
             *known = state;

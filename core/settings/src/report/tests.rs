@@ -2,9 +2,7 @@ use super::Outcome::{Applied, Ended, Pending, Refused, Superseded, Vanished};
 use super::*;
 
 fn read(value: impl Into<Vec<u8>>) -> Report {
-    let kv =
-        KeyValue { key: Vec::new(), value: value.into(), create_revision: 1, mod_revision: 50, version: 1, lease: 1 };
-    Report::read("a".to_owned(), &kv)
+    Report::read("a".to_owned(), &value.into(), /* lease */ 1, /* mod_revision */ 50)
 }
 
 fn report(id: &str, digest: &str, revision: i64, state: ReportState) -> Report {

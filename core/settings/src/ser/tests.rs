@@ -3,8 +3,8 @@ use std::time::Duration;
 
 use serde::Serialize;
 
-use crate::base::error::ErrorKind;
-use crate::config::{Document, Value};
+use crate::{Document, Value};
+use common::error::ErrorKind;
 
 fn json(value: impl Serialize) -> String {
     Document::from_serialize(&value).unwrap().to_json()
@@ -69,7 +69,7 @@ fn integer_and_boolean_keys_become_strings() {
 
 #[test]
 fn a_value_that_is_not_a_map_is_refused() {
-    let refused = |error: crate::base::error::Error| {
+    let refused = |error: common::error::Error| {
         assert_eq!(error.kind(), ErrorKind::InvalidArgument);
         error.to_string()
     };

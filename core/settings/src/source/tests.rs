@@ -2,8 +2,8 @@ use futures_util::future::{BoxFuture, FutureExt};
 use proptest::prelude::*;
 
 use super::{Source, SourceWatch, changed_paths};
-use crate::config::{Document, Map};
-use crate::{ErrorKind, Result};
+use crate::{Document, Map};
+use common::error::{ErrorKind, Result};
 
 struct LoadsOnly;
 

@@ -7,25 +7,26 @@ mod names;
 
 use std::collections::BTreeMap;
 
-pub(crate) use self::names::{split_path, unflatten};
+pub use self::names::{split_path, unflatten};
 use super::key_map::KeyMap;
 use super::letter_case::lower;
 use super::path::{Node, Path, value_at};
-pub(crate) use super::path_limit::MAX_DEPTH;
+pub use super::path_limit::MAX_DEPTH;
 use super::path_limit::check_paths;
 use super::raw_value::{RawMap, RawValue};
 use super::value::{Map, Value};
-use crate::base::error::{Error, ErrorKind, Result};
+use common::error::{Error, ErrorKind, Result};
 
 /// The leaves of a document by path.
-pub(crate) type Leaves = BTreeMap<String, Leaf>;
+pub type Leaves = BTreeMap<String, Leaf>;
 
 /// One value of a flattened document.
 #[derive(Clone, Debug, PartialEq)]
-pub(crate) struct Leaf {
-    pub(crate) value: RawValue,
+pub struct Leaf {
+    /// The value, with its written form.
+    pub value: RawValue,
     /// The leaf's name: the keys that lead to the value, if splitting its path would give different keys.
-    pub(crate) map_keys: Option<Vec<String>>,
+    pub map_keys: Option<Vec<String>>,
 }
 
 /// Refuses a document that is nested too deeply to be read again.
@@ -97,7 +98,7 @@ pub(crate) fn flatten(op: &'static str, root: &Map, raw: Option<&RawMap>) -> Res
 }
 
 /// Refuses to save a document whose paths are too long to be read again, or for any request.
-pub(crate) fn check_size<N: Node>(op: &'static str, root: &impl KeyMap<Value = N>) -> Result<()> {
+pub fn check_size<N: Node>(op: &'static str, root: &impl KeyMap<Value = N>) -> Result<()> {
     check_paths(root).map_err(|why| Error::new(ErrorKind::ResourceExhausted, op).with_detail(why))
 }
 

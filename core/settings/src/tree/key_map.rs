@@ -6,7 +6,7 @@ use std::ops::Bound;
 /// A key and its value.
 pub(crate) type Pair<'a, V> = (&'a String, &'a V);
 
-pub(crate) trait KeyMap {
+pub trait KeyMap {
     type Value;
 
     /// The entry with exactly this key.

@@ -12,7 +12,7 @@ use super::key_map::{KeyMap, Pair};
 ///
 /// `str::to_lowercase` considers the neighbours of a Greek sigma and turns `İ` into two code points, so the etcd keys
 /// made with it would differ from those that Go programs write.
-pub(crate) fn lower(text: &str) -> String {
+pub fn lower(text: &str) -> String {
     if text.is_ascii() { text.to_ascii_lowercase() } else { Matching::Case.letters(text).collect() }
 }
 
@@ -46,13 +46,14 @@ thread_local! {
 
 /// Which names are the same.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Matching {
+pub enum Matching {
     /// Case does not matter, as for the keys of a document in etcd.
     Case,
-    /// A key may also be the name as Go stores it, without any `_` and `-`, unless its map has the name as it is written.
+    /// A key may also be the name as Go stores it, without any `_` and `-`, unless its map has the name as it is
+    /// written.
     Joined,
-    /// `_` and `-` may also be exchanged or left out, but not moved: `tls_1_3` is `tls13`, and `ip-1-12` is not `ip-11-2`.
-    /// For a name that may be a field or data.
+    /// `_` and `-` may also be exchanged or left out, but not moved: `tls_1_3` is `tls13`, and `ip-1-12` is not
+    /// `ip-11-2`. For a name that may be a field or data.
     Words,
     /// They may also be moved, unless that makes other numbers. For the defaults of a program without a type, which are
     /// mostly fields.
@@ -69,7 +70,7 @@ impl Matching {
     }
 
     /// The order matters only for [`Matching::Joined`], where `one` is the key.
-    pub(crate) fn same(self, one: &str, other: &str) -> bool {
+    pub fn same(self, one: &str, other: &str) -> bool {
         if self == Self::Joined {
             return Self::Case.same(one, other) || Self::Case.letters(one).eq(Self::Loose.letters(other));
         }
@@ -95,7 +96,7 @@ impl Matching {
 }
 
 /// Chooses the [`Matching`] for each name of a path.
-pub(crate) trait NameRule: Copy {
+pub trait NameRule: Copy {
     /// The matching for `name`, to which the names `above` lead. None of them contains a dot.
     fn matching(self, above: &[&str], name: &str) -> Matching;
 }

@@ -9,7 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::json;
 use super::letter_case::normalize_name;
 use super::value::{Map, Value};
-use crate::config::report::digest;
+use crate::report::digest;
 
 /// The fields that identify an item, if no two items have the same value there. The first such field is used.
 const KEY_FIELDS: [&str; 2] = [".id", ".name"];

@@ -11,14 +11,14 @@ use std::fmt;
 
 pub(crate) use self::key_index::KeyIndex;
 pub(crate) use self::list::PathList;
-pub(crate) use self::search::{Node, value_at};
+pub use self::search::{Node, value_at};
 use super::letter_case::Matching;
-use crate::base::error::printable;
-use crate::base::secrets::{contains_password, is_secret_name};
+use common::error::printable;
+use common::secrets::{contains_password, is_secret_name};
 
 /// The steps from the top of a document to a value. `Debug` prints it in quotes.
 #[derive(Clone, Default, PartialEq, Eq)]
-pub(crate) struct Path(pub(crate) Vec<Step>);
+pub struct Path(pub(crate) Vec<Step>);
 
 /// The key of a map, or the index of an item.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -30,7 +30,7 @@ pub(crate) struct Step {
 
 impl Path {
     /// The path with these keys.
-    pub(crate) fn of(keys: impl IntoIterator<Item = impl Into<String>>) -> Self {
+    pub fn of(keys: impl IntoIterator<Item = impl Into<String>>) -> Self {
         Self(keys.into_iter().map(|key| Step { name: key.into(), is_index: false }).collect())
     }
 
@@ -44,7 +44,7 @@ impl Path {
     }
 
     /// Reads any text. Quotes, brackets and backslashes that have no meaning where they are belong to the name.
-    pub(crate) fn parse(text: &str) -> Self {
+    pub fn parse(text: &str) -> Self {
         let (mut steps, mut rest) = (Vec::new(), Some(text));
         while let Some(text) = rest {
             let (name, indexes);
@@ -56,7 +56,7 @@ impl Path {
     }
 
     /// The names with dots between them and without escapes, as in a key of etcd.
-    pub(crate) fn flat(&self) -> String {
+    pub fn flat(&self) -> String {
         self.0.iter().map(|step| step.name.as_str()).collect::<Vec<_>>().join(".")
     }
 
@@ -112,7 +112,7 @@ pub(crate) fn split_indexes(mut text: &str) -> (&str, Vec<&str>) {
 }
 
 /// The item of a list that a name selects.
-pub(crate) fn index(name: &str) -> Option<usize> {
+pub fn index(name: &str) -> Option<usize> {
     name.parse().ok().filter(|_| !name.starts_with('+'))
 }
 

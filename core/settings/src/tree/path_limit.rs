@@ -7,16 +7,16 @@ use super::key_map::KeyMap;
 use super::path::Node;
 
 /// How deep maps and lists may be nested, in a document and in a YAML text.
-pub(crate) const MAX_DEPTH: usize = 64;
+pub const MAX_DEPTH: usize = 64;
 
 /// How long the paths of a document may be together. etcd recommends requests of at most 10 MiB.
-pub(crate) const MAX_PATH_BYTES: usize = 16 << 20;
+pub const MAX_PATH_BYTES: usize = 16 << 20;
 
 /// How much of the path of a value in a list does not count. A list is stored under one key, however long it is.
 const FREE_BYTES_IN_LIST: usize = 256;
 
 /// How much the paths in a value count, if its own path has this length. Builds none of them.
-pub(crate) fn path_bytes_in<N: Node>(value: &N, path_length: usize) -> usize {
+pub fn path_bytes_in<N: Node>(value: &N, path_length: usize) -> usize {
     bytes_below(value, path_length + 1, 0, 0)
 }
 

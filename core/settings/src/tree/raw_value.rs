@@ -63,9 +63,9 @@ pub struct RawMap {
     /// Whether this is a whole layer of environment variables or flags.
     pub(crate) is_from_variables: bool,
     /// Whether this is a whole document from etcd or its cache.
-    pub(crate) is_from_etcd: bool,
+    pub is_from_etcd: bool,
     /// In a whole document from etcd or a file, the values of which a part is not read.
-    pub(crate) partly_read: Option<Arc<Vec<PartlyRead>>>,
+    pub partly_read: Option<Arc<Vec<PartlyRead>>>,
     /// Set if the map has taken the place of a lower layer's value that was neither null nor empty.
     pub(crate) replaces: Option<Replaced>,
     /// For a map that is one variant of a union.
@@ -74,11 +74,11 @@ pub struct RawMap {
 
 /// A value with text that is not read, such as an unknown tag.
 #[derive(Debug, PartialEq)]
-pub(crate) struct PartlyRead {
+pub struct PartlyRead {
     /// In lower case, with dots.
-    pub(crate) path: String,
+    pub path: String,
     /// What is wrong where. For etcd, it begins with the key.
-    pub(crate) why: String,
+    pub why: String,
 }
 
 /// A value of a lower layer whose place a map has taken.
@@ -165,13 +165,13 @@ impl RawValue {
     }
 
     /// Whether this is a null that was written as no text, as in `key:`.
-    pub(crate) fn is_omitted(&self) -> bool {
+    pub fn is_omitted(&self) -> bool {
         matches!(self, Self::Scalar { text: Some(text), .. } if text.is_empty())
     }
 
     /// Takes the text of each scalar that has none from `before`, if that has the same value in the same place. So a
     /// program that knows only the value 668 does not replace `01234`.
-    pub(crate) fn keep_source_text_of(&mut self, before: &Self) {
+    pub fn keep_source_text_of(&mut self, before: &Self) {
         match (self, before) {
             (Self::Scalar { value, text: text @ None }, Self::Scalar { value: old, text: kept }) if value == old => {
                 text.clone_from(kept);
@@ -190,7 +190,7 @@ impl RawValue {
     }
 
     /// Whether `stored` has the same values, and the same text for each scalar that has one here.
-    pub(crate) fn has_same_value_and_text(&self, stored: &Self) -> bool {
+    pub fn has_same_value_and_text(&self, stored: &Self) -> bool {
         match (self, stored) {
             (Self::Scalar { value, text }, Self::Scalar { value: found, text: found_text }) => {
                 value == found && (text.is_none() || text == found_text)
@@ -335,7 +335,7 @@ impl RawMap {
     }
 
     /// See [`RawValue::has_same_value_and_text`].
-    pub(crate) fn has_same_value_and_text(&self, stored: &Self) -> bool {
+    pub fn has_same_value_and_text(&self, stored: &Self) -> bool {
         let is_same = |((key, value), (found_key, found)): ((_, &RawValue), _)| {
             key == found_key && value.has_same_value_and_text(found)
         };

@@ -1,8 +1,8 @@
 use proptest::prelude::*;
 
 use super::*;
-use crate::config::Document;
-use crate::config::tree::raw_value::RawValue;
+use crate::Document;
+use crate::tree::raw_value::RawValue;
 
 /// Has few names and values, so that two documents have parts in common.
 fn any_yaml() -> impl Strategy<Value = String> {

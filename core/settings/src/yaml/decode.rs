@@ -7,20 +7,21 @@ use super::read::{Kind, MAX_NODES, Node, Tree};
 use super::unread::{MAX_UNREAD, tag_error};
 use super::write::write_inline;
 use super::{YamlError, expansion, hints, resolve, tagged};
-use crate::config::tree::flatten::MAX_DEPTH;
-use crate::config::tree::raw_value::{Entries, RawValue};
-use crate::config::tree::value::Value;
+use crate::tree::flatten::MAX_DEPTH;
+use crate::tree::raw_value::{Entries, RawValue};
+use crate::tree::value::Value;
 
 /// How many values aliases may add. Go's yaml.v2 has a similar limit. Maps and long strings count as several.
 const MAX_VALUES_FROM_ALIASES: usize = 400_000;
 
 /// The result of parsing a YAML text.
-pub(crate) struct ParsedYaml {
-    pub(crate) value: RawValue,
+pub struct ParsedYaml {
+    /// The root of the document.
+    pub value: RawValue,
     /// Warnings about probable mistakes in a text that is still valid.
-    pub(crate) warnings: Vec<YamlError>,
+    pub warnings: Vec<YamlError>,
     /// The first of them that names text which is not read.
-    pub(crate) first_unread: Option<YamlError>,
+    pub first_unread: Option<YamlError>,
 }
 
 /// Returns the value of the first document in a text, as yaml.v2 reads it. A text without a document is null.
@@ -41,13 +42,13 @@ pub(crate) fn parse(text: &str) -> Result<Value, YamlError> {
 }
 
 /// As [`parse`], with the text of each scalar.
-pub(crate) fn read(text: &str) -> Result<ParsedYaml, YamlError> {
+pub fn read(text: &str) -> Result<ParsedYaml, YamlError> {
     UnexpandedYaml::read(text)?.expand()
 }
 
 /// What [`read`] returns for a single word or number, also in double quotes; None for any other text. Most values in
 /// etcd are like that, and starting the parser takes longer than reading them.
-pub(crate) fn read_word(text: &str) -> Option<RawValue> {
+pub fn read_word(text: &str) -> Option<RawValue> {
     if let Some(inner) = text.strip_prefix('"').and_then(|text| text.strip_suffix('"')) {
         let is_literal = inner.bytes().all(|byte| matches!(byte, b' '..=b'~') && !matches!(byte, b'"' | b'\\'));
         return is_literal.then(|| RawValue::Scalar { value: inner.into(), text: None });
@@ -90,19 +91,21 @@ fn expand_whole(mut tree: Tree<'_>) -> Result<ParsedYaml, YamlError> {
 }
 
 /// A text whose aliases are not resolved yet.
-pub(crate) struct UnexpandedYaml<'a>(Tree<'a>);
+pub struct UnexpandedYaml<'a>(Tree<'a>);
 
 impl<'a> UnexpandedYaml<'a> {
-    pub(crate) fn read(text: &'a str) -> Result<Self, YamlError> {
+    /// Parses a text. Its aliases are not expanded yet.
+    pub fn read(text: &'a str) -> Result<Self, YamlError> {
         Tree::read(text, MAX_NODES).map(Self)
     }
 
     /// How many keys and values its aliases add.
-    pub(crate) fn alias_values(&self) -> usize {
+    pub fn alias_values(&self) -> usize {
         expansion::alias_values(&self.0)
     }
 
-    pub(crate) fn expand(self) -> Result<ParsedYaml, YamlError> {
+    /// Replaces each alias by the value of its anchor.
+    pub fn expand(self) -> Result<ParsedYaml, YamlError> {
         let Self(tree) = self;
         let (value, mut unread) = root_with_unread(&tree)?;
         unread.extend(tree.tags.values().take(MAX_UNREAD).map(tag_error).chain(tree.unread));

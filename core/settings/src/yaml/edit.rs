@@ -19,8 +19,8 @@ pub(crate) use self::heirs::Heirs;
 use super::decode;
 use super::layout::Layout;
 use super::read::{Kind, MAX_NODES, Tree};
-use crate::config::tree::raw_value::{Entries, RawMap, RawValue};
-use crate::config::tree::value::Value;
+use crate::tree::raw_value::{Entries, RawMap, RawValue};
+use crate::tree::value::Value;
 
 /// The maximum number of editing passes. One is enough, unless a change has an effect elsewhere: on the aliases of a
 /// value, or on a string at the end of the file.

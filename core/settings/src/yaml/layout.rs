@@ -3,9 +3,9 @@
 use super::resolve;
 use super::text::{self, BlockScalar};
 use super::write::{quoted, write_inline, write_key};
-use crate::config::tree::path::Node;
-use crate::config::tree::raw_value::{Entries, RawValue};
-use crate::config::tree::value::Value;
+use crate::tree::path::Node;
+use crate::tree::raw_value::{Entries, RawValue};
+use crate::tree::value::Value;
 
 /// How the blocks of a file are written.
 #[derive(Clone, Copy, Debug)]

@@ -1,7 +1,7 @@
 //! Finds where the entries of a document are written in its text.
 
 use super::read::{Kind, MAX_NODES, Node, Tree};
-use crate::config::tree::path::index;
+use crate::tree::path::index;
 
 /// Where an entry of a map is written.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

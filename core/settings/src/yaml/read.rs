@@ -8,9 +8,9 @@ use granit_parser::{Event, Marker, Parser, ScalarStyle, Span, StructureStyle, Ta
 use super::hints::{self, from_scan_error};
 use super::separators::Separators;
 use super::{YamlError, dialect, resolve, spaces, unread, warnings};
-use crate::config::tree::flatten::MAX_DEPTH;
-use crate::config::tree::json;
-use crate::config::tree::value::Value;
+use crate::tree::flatten::MAX_DEPTH;
+use crate::tree::json;
+use crate::tree::value::Value;
 
 /// The maximum length of a text. etcd accepts 1.5 MiB per request, but a file could be of any size.
 pub(crate) const MAX_BYTES: usize = 16 << 20;

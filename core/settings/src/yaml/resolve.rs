@@ -6,7 +6,7 @@ use base64::Engine;
 use base64::alphabet::STANDARD;
 use base64::engine::{GeneralPurpose, GeneralPurposeConfig};
 
-use crate::config::tree::value::Value;
+use crate::tree::value::Value;
 
 /// The value of a plain scalar without a tag.
 pub(crate) fn plain(text: &str) -> Value {

@@ -2,9 +2,9 @@
 
 use super::read::{Kind, MAX_BYTES, Tree};
 use super::unread::tag_error;
-use crate::config::tree::letter_case::lower;
-use crate::config::tree::raw_value::PartlyRead;
-use crate::config::tree::value::Value;
+use crate::tree::letter_case::lower;
+use crate::tree::raw_value::PartlyRead;
+use crate::tree::value::Value;
 
 /// None if a tag concerns the whole document, or if the list would be longer than a text may be. The tree must have
 /// been decoded, which limits its depth and its aliases.

@@ -3,10 +3,10 @@ use std::collections::BTreeMap;
 use proptest::prelude::*;
 
 use super::*;
-use crate::config::Document;
-use crate::config::tree::flatten::MAX_DEPTH;
-use crate::config::tree::value::tests::{any_document, any_value};
-use crate::config::tree::value::{Map, Value};
+use crate::Document;
+use crate::tree::flatten::MAX_DEPTH;
+use crate::tree::value::tests::{any_document, any_value};
+use crate::tree::value::{Map, Value};
 
 /// Texts with the results of Go's package yaml.v2 2.4, written as `typed_notation` writes them.
 const VECTORS: &str = include_str!("../../../../tests/data/yaml_v2_vectors.json");
@@ -306,7 +306,7 @@ fn json_with_comments_and_trailing_commas_is_read_like_clean_json() {
         \t\"b\": \"http://x/*y*/,]\",\n\t\"c\\\"//\": null, // last\n}\n/* end */ // end";
     let parsed = decode::read(commented).unwrap();
     assert_eq!((Ok(parsed.value.value()), parsed.warnings), (parse(clean), Vec::new()));
-    assert_eq!(crate::config::tree::json::parse(commented).ok(), parse(clean).ok());
+    assert_eq!(crate::tree::json::parse(commented).ok(), parse(clean).ok());
 }
 
 #[test]

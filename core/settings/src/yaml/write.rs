@@ -2,14 +2,14 @@
 
 use std::fmt::Write;
 
-use crate::config::tree::raw_value::RawValue;
-use crate::config::tree::value::Value;
+use crate::tree::raw_value::RawValue;
+use crate::tree::value::Value;
 
 /// Longer keys, in bytes, are written as `? key : value`, because YAML requires it above about this length.
 const LONGEST_SIMPLE_KEY: usize = 1000;
 
 /// Writes one value on one line. Scalars keep their text, as `1.10` does, but an omitted value becomes `null`.
-pub(crate) fn write_inline(value: &RawValue) -> String {
+pub fn write_inline(value: &RawValue) -> String {
     let mut out = String::new();
     push_value(&mut out, value);
     out

@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 use super::{CacheFileWriter, Handle, LatestResponse};
+use crate::base::pending_read::PendingRead;
 use crate::base::sync::locked;
-use crate::base::tasks::PendingRead;
 use crate::base::time::Deadline;
 use crate::base::{blocking, error};
 use crate::protocol::kv_client::{KvClient, Snapshot};

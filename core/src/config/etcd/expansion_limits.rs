@@ -3,7 +3,7 @@
 //! Only aliases, and the paths in maps and lists that are stored under one key, expand. This library writes no aliases
 //! and checks the paths, so the limits never refuse a document that it has saved.
 
-use crate::config::tree::path_limit::MAX_PATH_BYTES;
+use settings::tree::path_limit::MAX_PATH_BYTES;
 
 /// How many values the aliases of all keys may add together.
 const MAX_ALIAS_VALUES: usize = 100_000;

@@ -13,8 +13,8 @@ use super::EtcdSource;
 use super::leaves::StoredState;
 use super::saved::Saved;
 use crate::base::error::{ErrorKind, Result, printable};
-use crate::config::document::Document;
 use crate::protocol::kv_client::{KvClient, Range};
+use settings::document::Document;
 
 #[cfg(any(test, feature = "fuzz"))]
 pub(crate) use self::copy::fuzz;

@@ -8,7 +8,7 @@ use crate::base::escape::escape;
 use crate::base::sync::locked;
 use crate::base::time::SuspendAwareInstant;
 use crate::client::cache::{CachedRange, LazySnapshot, ResponseStamp};
-use crate::config::source::Approval;
+use settings::source::Approval;
 
 /// The values that a source has last seen, shared by its clones. Does not keep the client alive.
 pub(super) struct KnownState {

@@ -5,10 +5,10 @@
 
 use std::fmt::Write;
 
-use crate::config::tree::flatten::MAX_DEPTH;
-use crate::config::tree::letter_case::lower;
-use crate::config::tree::raw_value::RawValue;
-use crate::config::yaml;
+use settings::tree::flatten::MAX_DEPTH;
+use settings::tree::letter_case::lower;
+use settings::tree::raw_value::RawValue;
+use settings::yaml;
 
 pub(super) const COMMENT_START: &str = " # [";
 

@@ -11,10 +11,10 @@ use super::leaves::{StoredState, path_of};
 use crate::base::error::Result;
 use crate::base::sync::locked;
 use crate::client::Client;
-use crate::config::report::{Report, ReportState, Reporter, Stamp, marked_as_ended};
 use crate::coordination::lock_session::Process;
 use crate::coordination::publisher::{KeyKind, PublishSpec, Publisher};
 use crate::protocol::lease_client::{Ttl, random_id};
+use settings::report::{Report, ReportState, Reporter, Stamp, marked_as_ended};
 
 const OP: &str = KeyKind::Report.op();
 const TTL: Duration = Duration::from_secs(15);

@@ -9,11 +9,11 @@ use super::saved::Saved;
 use super::{EtcdSource, read};
 use crate::base::error::{Error, ErrorKind, Result, printable};
 use crate::base::time::Deadline;
-use crate::config::report::{LeaseState, Renewals, Report, Target};
 use crate::kv::{Change, KvWatch, WatchUpdate};
 use crate::protocol::kv_client::{KeyValue, Range};
 use crate::transport::CallKind;
 use crate::transport::wire::LeaseTimeToLiveRequest;
+use settings::report::{LeaseState, Renewals, Report, Target};
 
 const OP: &str = "config.reports";
 
@@ -123,8 +123,8 @@ impl ReportWatch {
     /// Returns all reports: at the first call the current ones, and then after each change. Waits without a timeout,
     /// also while etcd is unavailable.
     ///
-    /// A report that has [ended](Report::ended) is in one list only. Any other stays in the list until it has been absent
-    /// for 2 s in which etcd could be reached, because its program may only have lost its lease.
+    /// A report that has [ended](Report::ended) is in one list only. Any other stays in the list until it has been
+    /// absent for 2 s in which etcd could be reached, because its program may only have lost its lease.
     ///
     /// # Errors
     /// Closed. PermissionDenied, which names the permission, is returned once, and the watch keeps trying.
@@ -211,7 +211,7 @@ impl ReportWatch {
 }
 
 fn report(prefix: &str, kv: &KeyValue) -> Report {
-    Report::read(printable(kv.key.get(prefix.len()..).unwrap_or_default()), kv)
+    Report::read(printable(kv.key.get(prefix.len()..).unwrap_or_default()), &kv.value, kv.lease, kv.mod_revision)
 }
 
 fn with_permission(error: Error, prefix: &str) -> Error {

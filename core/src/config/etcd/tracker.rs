@@ -7,9 +7,9 @@ use std::time::Duration;
 use super::leaves::{Leaf, StoredState, expand_within_limits, malformed, without_prefix};
 use crate::base::error::{Error, Result};
 use crate::base::time::Deadline;
-use crate::config::source::ConfigChange;
-use crate::config::watched::Watched;
 use crate::protocol::watch::{Change, Update};
+use settings::source::ConfigChange;
+use settings::watched::Watched;
 
 /// How long the configuration must stay empty before a deletion is reported. The Go package go-core/etcd saves by
 /// deleting all keys in one request and writing the new ones in the next.

@@ -9,7 +9,7 @@ use super::cursor::Cursor;
 use super::target::Target;
 use super::{ResyncCause, Watches};
 use crate::base::error::{Error, ErrorKind, Result};
-use crate::base::tasks::PendingRead;
+use crate::base::pending_read::PendingRead;
 use crate::base::time::Backoff;
 use crate::protocol::kv_client::{KvClient, StoreRevision};
 

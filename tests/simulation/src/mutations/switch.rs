@@ -1,4 +1,4 @@
-// Not a module of this crate: xtask appends this file to `simulation.rs` in a copy of `core/`, into which it inserts
+// Not a module of this crate: xtask adds this file to `common` in a copy of `core/`, into which it inserts
 // mutations: deliberate bugs that the simulation must detect.
 
 thread_local! {
@@ -10,6 +10,7 @@ pub fn set_mutation(name: Option<&'static str>) {
     MUTATION.set(name);
 }
 
-pub(crate) fn is_mutated(name: &str) -> bool {
+/// Whether this mutation is active.
+pub fn is_mutated(name: &str) -> bool {
     MUTATION.get() == Some(name)
 }

@@ -16,7 +16,7 @@ fn types() -> BTreeSet<String> {
 pub(crate) fn functions() -> BTreeSet<String> {
     let (types, mut found) = (types(), BTreeSet::new());
     // The module `bridge` is for the C and Python bindings, and has no documentation for users.
-    let sources = files(&workspace_path("core/src"), "rs").into_iter().filter(|path| !path.components().any(is_bridge));
+    let sources = files(&workspace_path("core"), "rs").into_iter().filter(|path| !path.components().any(is_bridge));
     for file in sources {
         let mut impl_type = None;
         // The same holds for hidden functions.

@@ -3,9 +3,9 @@
 use std::time::Duration;
 
 use super::*;
-use crate::config::source::Source;
-use crate::config::tree::value::Map;
-use crate::config::tree::value::Value;
+use crate::source::Source;
+use crate::tree::value::Map;
+use crate::tree::value::Value;
 
 fn watch() -> FileWatch {
     FileWatch::new(FileSource::new("/nowhere", "test").unwrap())

@@ -4,11 +4,11 @@ use proptest::prelude::*;
 use proptest::sample::Index;
 
 use super::*;
-use crate::config::document::Document;
-use crate::config::file::text;
-use crate::config::tree::value::Map;
-use crate::config::tree::value::tests::{any_document, any_value};
-use crate::config::yaml::Heirs;
+use crate::document::Document;
+use crate::file::text;
+use crate::tree::value::Map;
+use crate::tree::value::tests::{any_document, any_value};
+use crate::yaml::Heirs;
 
 const FORMATS: [FileFormat; 3] = [FileFormat::Yaml, FileFormat::Json, FileFormat::Toml];
 

@@ -8,7 +8,7 @@ use inotify::{EventMask, Inotify, WatchDescriptor, WatchMask, Watches};
 
 use super::Event;
 use super::writer::Action;
-use crate::base::blocking;
+use common::blocking;
 
 /// Opens and closes tell whether a write will be followed by a close.
 const CHANGES: WatchMask = WatchMask::ALL_EVENTS.difference(WatchMask::ACCESS);
@@ -34,7 +34,7 @@ impl Watcher {
             let directories = directories.clone();
             blocking::start_thread("gocore-etcd-fs", move || {
                 if let Err(error) = report_until_lost(inotify, &directories, &report) {
-                    tracing::warn!(%error, "the notifications of changed files have ended, and are started again");
+                    log!(WARN, %error, "the notifications of changed files have ended, and are started again");
                 }
                 report(Event::Lost);
             })?;

@@ -15,11 +15,11 @@ pub(super) enum Action {
 
 /// What is known of a program that writes the file. Opens are not counted, because the system merges equal events.
 #[derive(Clone, Copy, Default)]
-pub(in crate::config::file) struct Writer {
+pub(in crate::file) struct Writer {
     /// Grows with each write.
-    pub(in crate::config::file) write_count: u64,
+    pub(in crate::file) write_count: u64,
     /// Whether the file was written, and not closed or replaced since.
-    pub(in crate::config::file) is_unfinished: bool,
+    pub(in crate::file) is_unfinished: bool,
     /// Whether an open is newer than the last close.
     is_open: bool,
     was_open_at_write: bool,
@@ -28,7 +28,7 @@ pub(in crate::config::file) struct Writer {
 impl Writer {
     /// Whether a close will follow the write. None does after `truncate`, or an edit on the host of Docker Desktop.
     /// The open may come second: on older kernels, it does for `>`.
-    pub(in crate::config::file) fn has_opened(self) -> bool {
+    pub(in crate::file) fn has_opened(self) -> bool {
         self.was_open_at_write || self.is_open
     }
 

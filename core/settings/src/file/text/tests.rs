@@ -1,7 +1,7 @@
 use super::*;
-use crate::config::tree::change::Change;
-use crate::config::tree::raw_value::RawValue;
-use crate::config::tree::value::{Map, Value};
+use crate::tree::change::Change;
+use crate::tree::raw_value::RawValue;
+use crate::tree::value::{Map, Value};
 
 fn read(bytes: &[u8]) -> Result<Value, String> {
     decode(bytes)

@@ -9,12 +9,12 @@ use toml_edit::{ArrayOfTables, Item, Key, Table};
 
 use super::brackets::Values;
 use super::{Reader, parse, write};
-use crate::config::tree::path::Node;
-use crate::config::tree::raw_value::{Entries, RawValue};
-use crate::config::yaml::{Step, list_steps};
+use crate::tree::path::Node;
+use crate::tree::raw_value::{Entries, RawValue};
+use crate::yaml::{Step, list_steps};
 
 /// None if the text is not valid.
-pub(in crate::config::file) fn edit(text: &str, wanted: &Entries) -> Option<String> {
+pub(in crate::file) fn edit(text: &str, wanted: &Entries) -> Option<String> {
     let newline = if text.split('\n').next()?.ends_with('\r') { "\r\n" } else { "\n" };
     if text.trim().is_empty() || text.trim() == write::NO_VALUES.trim() {
         return Some(write::document(wanted).replace('\n', newline));

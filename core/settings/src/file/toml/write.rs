@@ -2,14 +2,14 @@
 
 use toml_edit::{Key, Value as Toml};
 
-use crate::config::tree::path::Node;
-use crate::config::tree::raw_value::{Entries, RawValue};
-use crate::config::tree::value::Value;
+use crate::tree::path::Node;
+use crate::tree::raw_value::{Entries, RawValue};
+use crate::tree::value::Value;
 
 /// TOML has no `{}`, and a watch takes a blank file for a missing one.
 pub(super) const NO_VALUES: &str = "# no values\n";
 
-pub(in crate::config::file) fn document(entries: &Entries) -> String {
+pub(in crate::file) fn document(entries: &Entries) -> String {
     if entries.is_empty() { NO_VALUES.to_owned() } else { body("", entries).trim_start().to_owned() }
 }
 

@@ -9,26 +9,26 @@ use std::time::Duration;
 use super::file_mistakes::{advice_for_tag, is_tag_in_file, partly_read_value};
 use super::last_accepted::LastAccepted;
 use super::shared_state::SharedState;
-use crate::base::error::{Error, ErrorKind, Result};
-use crate::base::escape::escape;
-use crate::config::document::Document;
-use crate::config::manager::fields::kinds::paths_without_field;
-use crate::config::manager::fields::reading::Reading;
-use crate::config::manager::fields::{environment, flags};
-use crate::config::manager::layers::active::{ActiveConfig, READ, WRITE};
-use crate::config::manager::layers::source_state::SourceState;
-use crate::config::manager::layers::{Generation, Layers, Stack};
-use crate::config::manager::merge::{duplicates, with_key_spelling_of};
-use crate::config::manager::mistakes::{null_switches, origins, replaced_values, similar_names, split_names};
-use crate::config::manager::write::attempt::Attempt;
-use crate::config::manager::write::created_maps::warn_of_removed_section;
-use crate::config::manager::write::upper_values::mask_mounted;
-use crate::config::patch::Patch;
-use crate::config::tree::letter_case::Matching;
-use crate::config::tree::path::Path;
-use crate::config::tree::raw_value::RawMap;
-use crate::config::tree::value::Map;
-use crate::config::tree::value_kind::ValueKind;
+use crate::document::Document;
+use crate::manager::fields::kinds::paths_without_field;
+use crate::manager::fields::reading::Reading;
+use crate::manager::fields::{environment, flags};
+use crate::manager::layers::active::{ActiveConfig, READ, WRITE};
+use crate::manager::layers::source_state::SourceState;
+use crate::manager::layers::{Generation, Layers, Stack};
+use crate::manager::merge::{duplicates, with_key_spelling_of};
+use crate::manager::mistakes::{null_switches, origins, replaced_values, similar_names, split_names};
+use crate::manager::write::attempt::Attempt;
+use crate::manager::write::created_maps::warn_of_removed_section;
+use crate::manager::write::upper_values::mask_mounted;
+use crate::patch::Patch;
+use crate::tree::letter_case::Matching;
+use crate::tree::path::Path;
+use crate::tree::raw_value::RawMap;
+use crate::tree::value::Map;
+use crate::tree::value_kind::ValueKind;
+use common::error::{Error, ErrorKind, Result};
+use common::escape::escape;
 
 /// A merged document. The caller converts it to its own type, validates it, and accepts or refuses it. Dropping it
 /// changes nothing.
@@ -236,7 +236,7 @@ impl<V: Clone + Send + Sync + 'static> Candidate<V> {
         }
         shared.report();
         if let Some((error, age)) = fallback_cause {
-            tracing::warn!(%error, ?age, "starting with the last accepted configuration");
+            log!(WARN, %error, ?age, "starting with the last accepted configuration");
             if shared.active().generation == generation {
                 shared.layers().on_fallback(error, age);
             }
@@ -295,7 +295,7 @@ impl<V: Clone + Send + Sync + 'static> Candidate<V> {
         let documents = self.stack.source_documents();
         let why = mask_mounted(self.shared.settings(), &documents, &why.to_string()).map_or(why, Into::into);
         if let Some((error, _)) = self.fallback_cause {
-            tracing::warn!(why = %escape(why), "the last accepted configuration is refused too");
+            log!(WARN, why = %escape(why), "the last accepted configuration is refused too");
             return error;
         }
         let reason = why.to_string();
@@ -329,7 +329,7 @@ impl<V: Clone + Send + Sync + 'static> Candidate<V> {
             }
         }
         let error = Error::new(kind, op).with_key(&self.shared.settings().name).with_detail(detail).with_source(why);
-        tracing::warn!(%error, "the active configuration stays");
+        log!(WARN, %error, "the active configuration stays");
         let (settings, merged) = (self.shared.settings(), self.document.raw());
         if self.shared.layers().refusal_of(&merged).is_none() {
             log_warnings(&settings.name, &replaced_values::warnings(&merged, &settings.names, false));
@@ -375,5 +375,5 @@ fn warn_of_mistakes<V: Clone>(shared: &SharedState<V>, accepted: &ActiveConfig<V
 }
 
 fn log_warnings(name: &str, warnings: &[String]) {
-    warnings.iter().for_each(|warning| tracing::warn!(name, "{}", escape(warning)));
+    warnings.iter().for_each(|warning| log!(WARN, name, "{}", escape(warning)));
 }

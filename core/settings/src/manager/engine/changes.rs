@@ -6,10 +6,10 @@ use tokio::sync::watch;
 
 use super::reporting::ReportGuard;
 use super::shared_state::SharedState;
-use crate::base::sync::locked;
-use crate::config::document::Document;
-use crate::config::manager::layers::active::ActiveConfig;
-use crate::config::watched::Watched;
+use crate::document::Document;
+use crate::manager::layers::active::ActiveConfig;
+use crate::watched::Watched;
+use common::sync::locked;
 
 /// A change of the active configuration.
 #[derive(Debug)]
@@ -44,7 +44,7 @@ impl std::fmt::Debug for Retry {
 }
 
 /// What was active before the change for which a handler has failed, if there is one.
-pub(in crate::config::manager) struct BeforeFailure<V>(Mutex<Option<Arc<ActiveConfig<V>>>>);
+pub(in crate::manager) struct BeforeFailure<V>(Mutex<Option<Arc<ActiveConfig<V>>>>);
 
 impl<V> Default for BeforeFailure<V> {
     fn default() -> Self {
@@ -70,7 +70,7 @@ impl<V> BeforeFailure<V> {
 }
 
 /// What `Snapshot::document` returns for a configuration. It costs nothing until it is asked for.
-pub struct LazyDocument<V>(pub(in crate::config::manager) Arc<ActiveConfig<V>>);
+pub struct LazyDocument<V>(pub(in crate::manager) Arc<ActiveConfig<V>>);
 
 impl<V> LazyDocument<V> {
     /// The document, with the original text of its scalars.

@@ -5,17 +5,17 @@
 use std::sync::Arc;
 
 use super::shared_state::SharedState;
-use crate::base::escape::escape;
-use crate::config::manager::layers::active::ActiveConfig;
-use crate::config::manager::merge::with_key_spelling_of;
-use crate::config::manager::mistakes::spellings::{self, Pair};
-use crate::config::manager::mistakes::unused_names::{Slip, UnusedNames};
-use crate::config::manager::setup::{RustType, Settings};
-use crate::config::source::Source;
-use crate::config::tree::letter_case::Matching;
-use crate::config::tree::path::{KeyIndex, Node, Path, value_at};
-use crate::config::tree::raw_value::{PartlyRead, RawMap};
-use crate::config::tree::value::Map;
+use crate::manager::layers::active::ActiveConfig;
+use crate::manager::merge::with_key_spelling_of;
+use crate::manager::mistakes::spellings::{self, Pair};
+use crate::manager::mistakes::unused_names::{Slip, UnusedNames};
+use crate::manager::setup::{RustType, Settings};
+use crate::source::Source;
+use crate::tree::letter_case::Matching;
+use crate::tree::path::{KeyIndex, Node, Path, value_at};
+use crate::tree::raw_value::{PartlyRead, RawMap};
+use crate::tree::value::Map;
+use common::escape::escape;
 
 impl<V: Clone> SharedState<V> {
     /// Logs the new warnings about the files among `documents`, each with the index of its source. `accepted` is what
@@ -32,7 +32,7 @@ impl<V: Clone> SharedState<V> {
             warnings.extend(slip_warnings(source, document, &UnusedNames::of(document, fields, settings).slips()));
             let new_warnings = self.layers().on_checked(*index, document, warnings);
             for warning in new_warnings {
-                tracing::warn!(name = settings.name, file = source.name(), "{}", escape(warning));
+                log!(WARN, name = settings.name, file = source.name(), "{}", escape(warning));
             }
         }
     }

@@ -1,7 +1,7 @@
 //! Loads the sources that a watch waits for, if they have never answered and their own watches will not do that.
 //!
-//! Such a source cannot be watched, or its watch has found nothing. Only a load tells whether the latter is a mistake in
-//! a path, and saves the defaults.
+//! Such a source cannot be watched, or its watch has found nothing. Only a load tells whether the latter is a mistake
+//! in a path, and saves the defaults.
 
 use std::future::pending;
 use std::time::Duration;
@@ -10,8 +10,8 @@ use futures_util::future::join_all;
 
 use super::shared_state::SharedState;
 use super::storage::Purpose;
-use crate::base::error::Result;
-use crate::base::time::{Backoff, Deadline};
+use common::error::Result;
+use common::time::{Backoff, Deadline};
 
 /// How long to wait before an unreachable source is read again.
 pub(crate) const MIN_PAUSE: Duration = Duration::from_millis(100);

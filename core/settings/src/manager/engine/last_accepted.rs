@@ -5,8 +5,8 @@ use std::sync::Arc;
 use futures_util::future::join_all;
 
 use super::shared_state::{Reporting, SharedState};
-use crate::config::document::Document;
-use crate::config::manager::layers::Generation;
+use crate::document::Document;
+use crate::manager::layers::Generation;
 
 /// The last accepted document of each source. None for a source whose newest document applies.
 pub(super) type LastAccepted = Arc<[Option<Document>]>;

@@ -10,16 +10,16 @@ use std::sync::Arc;
 use futures_util::future::join_all;
 
 use super::shared_state::{Reporting, SharedState};
-use crate::base::error::{Error, ErrorKind};
-use crate::config::manager::layers::{Generation, Layers};
-use crate::config::manager::merge::{duplicates, merge, with_key_spelling_of};
-use crate::config::manager::mistakes::origins::{layer_name, path_text, paths_in};
-use crate::config::manager::mistakes::unused_names::UnusedNames;
-use crate::config::manager::mistakes::{null_switches, similar_names};
-use crate::config::report::{MAX_PATHS, Report, ReportState, Reporter, SourceProblem};
-use crate::config::tree::letter_case::Matching;
-use crate::config::tree::path::Path;
-use crate::config::tree::raw_value::{RawMap, RawValue};
+use crate::manager::layers::{Generation, Layers};
+use crate::manager::merge::{duplicates, merge, with_key_spelling_of};
+use crate::manager::mistakes::origins::{layer_name, path_text, paths_in};
+use crate::manager::mistakes::unused_names::UnusedNames;
+use crate::manager::mistakes::{null_switches, similar_names};
+use crate::report::{MAX_PATHS, Report, ReportState, Reporter, SourceProblem};
+use crate::tree::letter_case::Matching;
+use crate::tree::path::Path;
+use crate::tree::raw_value::{RawMap, RawValue};
+use common::error::{Error, ErrorKind};
 
 /// Runs a function of the manager when it is dropped. Does nothing if nothing depends on it.
 #[derive(Default)]
@@ -57,7 +57,8 @@ impl<V: Clone + Send + Sync + 'static> SharedState<V> {
         })))
     }
 
-    /// No configuration after `handled` is reported as applied, or is the last accepted one, until the guard is dropped.
+    /// No configuration after `handled` is reported as applied, or is the last accepted one, until the guard is
+    /// dropped.
     pub(super) fn hold_reports_after(self: &Arc<Self>, handled: Generation) -> ReportGuard {
         if !self.settings().report && !self.settings().start_with_last_accepted {
             return ReportGuard::default();
@@ -223,8 +224,8 @@ impl<V: Clone + Send + Sync + 'static> SharedState<V> {
         unused.all().chain(misspelled).map(|keys| path_text(&keys)).filter(|path| listed.insert(path.clone())).collect()
     }
 
-    /// The paths with which the parts of a reason start, and those of missing required values. Only keys of the document
-    /// or of fields are returned, because the reason may start with a secret.
+    /// The paths with which the parts of a reason start, and those of missing required values. Only keys of the
+    /// document or of fields are returned, because the reason may start with a secret.
     fn paths_named_in(&self, why: &str, merged: &RawMap) -> Vec<String> {
         let named = paths_in(why).map(|path| path.follow(&merged.entries, Matching::Loose).0);
         let required = self.settings().fields.iter().filter(|field| field.is_required).map(|field| field.path.clone());

@@ -11,15 +11,15 @@ use std::sync::{Arc, Mutex, MutexGuard};
 use arc_swap::ArcSwap;
 use tokio::sync::watch;
 
-use crate::base::sync::locked;
-use crate::config::manager::layers::active::ActiveConfig;
-use crate::config::manager::layers::{Generation, Layers, Stack};
-use crate::config::manager::setup::Settings;
-use crate::config::manager::write::created_maps::CreatedMaps;
-use crate::config::manager::write::turns::Turns;
-use crate::config::manager::write::upper_values::FormerValues;
-use crate::config::source::Approval;
-use crate::config::tree::raw_value::RawMap;
+use crate::manager::layers::active::ActiveConfig;
+use crate::manager::layers::{Generation, Layers, Stack};
+use crate::manager::setup::Settings;
+use crate::manager::write::created_maps::CreatedMaps;
+use crate::manager::write::turns::Turns;
+use crate::manager::write::upper_values::FormerValues;
+use crate::source::Approval;
+use crate::tree::raw_value::RawMap;
+use common::sync::locked;
 
 pub(crate) struct SharedState<V> {
     settings: Settings,

@@ -12,11 +12,11 @@ use super::candidate::Candidate;
 use super::first_loads::FirstLoads;
 use super::reporting::ReportGuard;
 use super::shared_state::SharedState;
-use crate::base::error::{Error, ErrorKind, Result};
-use crate::config::manager::layers::Generation;
-use crate::config::manager::layers::source_state::SourceState;
-use crate::config::source::SourceWatch;
-use crate::config::tree::raw_value::RawMap;
+use crate::manager::layers::Generation;
+use crate::manager::layers::source_state::SourceState;
+use crate::source::SourceWatch;
+use crate::tree::raw_value::RawMap;
+use common::error::{Error, ErrorKind, Result};
 
 const OP: &str = "config.watch";
 
@@ -47,7 +47,7 @@ impl<V: Clone + Send + Sync + 'static> Watch<V> {
             match source.watch() {
                 Ok(watch) => sources.push((index, watch)),
                 Err(error) if error.kind() == ErrorKind::Unsupported => {
-                    tracing::debug!(source = source.name(), "this source cannot be watched");
+                    log!(DEBUG, source = source.name(), "this source cannot be watched");
                     first_loads.add(index);
                 }
                 Err(error) => return Err(error),
@@ -205,7 +205,7 @@ impl<V: Clone + Send + Sync + 'static> Watch<V> {
 }
 
 fn log_unreadable<V: Clone>(shared: &SharedState<V>, error: &Error) {
-    tracing::warn!(%error, name = shared.settings().name, "a source of the configuration cannot be read");
+    log!(WARN, %error, name = shared.settings().name, "a source of the configuration cannot be read");
 }
 
 /// Why a watch has ended, although the program has not stopped it.
@@ -224,6 +224,6 @@ pub(crate) fn report_end<V: Clone>(shared: &SharedState<V>, end: UnexpectedEnd) 
         }
     };
     let error = Error::new(kind, OP).with_key(&shared.settings().name).with_detail(why);
-    tracing::warn!(%error, "the configuration no longer follows its sources");
+    log!(WARN, %error, "the configuration no longer follows its sources");
     shared.layers().watch_ended(error);
 }

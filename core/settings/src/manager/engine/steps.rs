@@ -10,18 +10,18 @@ use std::sync::Arc;
 use super::candidate::Candidate;
 use super::storage::Purpose;
 use super::{Engine, Snapshot};
-use crate::base::error::{Error, ErrorKind, Result};
-use crate::config::created_map::CreatedMap;
-use crate::config::document::Document;
-use crate::config::edit::{Edit, Written};
-use crate::config::manager::layers::active::WRITE;
-use crate::config::manager::write::assignment::Assignment;
-use crate::config::manager::write::attempt::{Attempt, Work};
-use crate::config::manager::write::inference::{CurrentLayers, infer_edit};
-use crate::config::manager::write::section;
-use crate::config::patch::Patch;
-use crate::config::tree::flatten::check_depth;
-use crate::config::tree::raw_value::RawMap;
+use crate::created_map::CreatedMap;
+use crate::document::Document;
+use crate::edit::{Edit, Written};
+use crate::manager::layers::active::WRITE;
+use crate::manager::write::assignment::Assignment;
+use crate::manager::write::attempt::{Attempt, Work};
+use crate::manager::write::inference::{CurrentLayers, infer_edit};
+use crate::manager::write::section;
+use crate::patch::Patch;
+use crate::tree::flatten::check_depth;
+use crate::tree::raw_value::RawMap;
+use common::error::{Error, ErrorKind, Result};
 
 /// What the caller does next. Dropping a step ends the operation.
 pub enum Step<V> {

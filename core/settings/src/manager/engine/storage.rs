@@ -7,23 +7,23 @@ use std::time::Duration;
 use futures_util::future::{BoxFuture, FutureExt, try_join_all};
 
 use super::shared_state::SharedState;
-use crate::base::error::{Error, ErrorKind, Result};
-use crate::base::time::Deadline;
-use crate::config::document::Document;
-use crate::config::edit::has_only_defaults;
-use crate::config::manager::fields::environment;
-use crate::config::manager::layers::Layers;
-use crate::config::manager::layers::active::READ;
-use crate::config::manager::setup::RustType;
-use crate::config::manager::write::unnamed_file;
-use crate::config::patch::Patch;
-use crate::config::source::Source;
+use crate::document::Document;
+use crate::edit::has_only_defaults;
+use crate::manager::fields::environment;
+use crate::manager::layers::Layers;
+use crate::manager::layers::active::READ;
+use crate::manager::setup::RustType;
+use crate::manager::write::unnamed_file;
+use crate::patch::Patch;
+use crate::source::Source;
+use common::error::{Error, ErrorKind, Result};
+use common::time::Deadline;
 
 /// How long to wait before loading again if nothing is stored. The Go package go-core/etcd saves by deleting all keys
 /// in one request and writing the new ones in the next.
 const SAVE_GRACE_PERIOD: Duration = Duration::from_secs(1);
-/// The grace period if no values are known, as for a new program. Its first read must fit into a timeout of 1 s, also in
-/// Rust, where the library does not know the timeout.
+/// The grace period if no values are known, as for a new program. Its first read must fit into a timeout of 1 s, also
+/// in Rust, where the library does not know the timeout.
 const FIRST_SAVE_GRACE_PERIOD: Duration = Duration::from_millis(750);
 /// The same for an overlay, which is only missing until the next read, or until its watch reports. etcd cannot tell a
 /// deletion of this moment from an old one, so each start after a deletion waits this long.
@@ -71,7 +71,7 @@ impl<V: Clone + Send + Sync + 'static> SharedState<V> {
         let mut layers = self.layers();
         layers.set_environment(found);
         if !layers.has_read() && !variables.is_empty() {
-            tracing::warn!(?variables, name = settings.name, "variables are ignored: {why}");
+            log!(WARN, ?variables, name = settings.name, "variables are ignored: {why}");
         }
         Ok(())
     }
@@ -102,7 +102,7 @@ impl<V: Clone + Send + Sync + 'static> SharedState<V> {
             return Err(error);
         }
         let age = document.age().unwrap_or_default();
-        tracing::warn!(%error, ?age, "starting with the last accepted configuration");
+        log!(WARN, %error, ?age, "starting with the last accepted configuration");
         layers.use_if_never_loaded(source, &document);
         Ok(())
     }
@@ -142,7 +142,7 @@ impl<V: Clone + Send + Sync + 'static> SharedState<V> {
                 (false, true) => "without it",
                 (true, _) => "with its last known values",
             };
-            tracing::warn!(%error, name = self.settings().name, "a source cannot be reached: continuing {continues}");
+            log!(WARN, %error, name = self.settings().name, "a source cannot be reached: continuing {continues}");
             return Ok(());
         }
     }
@@ -237,8 +237,8 @@ impl<V: Clone + Send + Sync + 'static> SharedState<V> {
         }
     }
 
-    /// Loads the document of a source. If its values are gone, waits and loads it again: somebody may be rewriting them.
-    /// Many programs delete or truncate a file first.
+    /// Loads the document of a source. If its values are gone, waits and loads it again: somebody may be rewriting
+    /// them. Many programs delete or truncate a file first.
     async fn load_stored(&self, source: usize, load: Load) -> Result<Option<Document>> {
         let had_values = self.has_values(source);
         let load = async || match load(&*self.settings().sources[source]).await {
@@ -289,7 +289,8 @@ impl<V: Clone + Send + Sync + 'static> SharedState<V> {
     async fn save_defaults(&self, defaults: &Document) -> Result<Option<Document>> {
         match self.save_new(defaults).await {
             Ok(revision) => {
-                tracing::info!(
+                log!(
+                    INFO,
                     name = self.settings().name,
                     source = self.settings().sources[0].name(),
                     "the defaults were saved"
@@ -298,7 +299,7 @@ impl<V: Clone + Send + Sync + 'static> SharedState<V> {
             }
             Err(error) if error.kind() == ErrorKind::Conflict => self.load_stored(0, Source::load).await,
             Err(error) => {
-                tracing::warn!(%error, name = self.settings().name, "the defaults could not be saved; they apply anyway");
+                log!(WARN, %error, name = self.settings().name, "the defaults could not be saved; they apply anyway");
                 Ok(None)
             }
         }

@@ -4,12 +4,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ffi::OsString;
 
 use super::Field;
-use crate::base::error::{Error, Result};
-use crate::config::de::{DURATION_ADVICE, DURATION_FIELDS};
-use crate::config::manager::merge::{merge_into, with_key_spelling_of};
-use crate::config::tree::declared_names::Names;
-use crate::config::tree::letter_case::normalize_name;
-use crate::config::tree::raw_value::{RawMap, RawValue};
+use crate::de::{DURATION_ADVICE, DURATION_FIELDS};
+use crate::manager::merge::{merge_into, with_key_spelling_of};
+use crate::tree::declared_names::Names;
+use crate::tree::letter_case::normalize_name;
+use crate::tree::raw_value::{RawMap, RawValue};
+use common::error::{Error, Result};
 
 /// The values of environment variables, or of command-line flags.
 #[derive(Clone, Debug, Default, PartialEq)]

@@ -6,18 +6,18 @@ use std::fmt::Write;
 
 use super::environment::split_camel_case;
 use super::{Conversion, Field, Kind};
-use crate::base::duration::parse_duration;
-use crate::base::error::{Error, Result};
-use crate::base::secrets::{may_contain_password, may_lead_to_secret};
-use crate::config::tree::json;
-use crate::config::tree::letter_case::{Matching, resolve};
-use crate::config::tree::path::Path;
-use crate::config::tree::raw_value::RawValue;
-use crate::config::tree::value::Value;
+use crate::tree::json;
+use crate::tree::letter_case::{Matching, resolve};
+use crate::tree::path::Path;
+use crate::tree::raw_value::RawValue;
+use crate::tree::value::Value;
+use common::duration::parse_duration;
+use common::error::{Error, Result};
+use common::secrets::{may_contain_password, may_lead_to_secret};
 
 const OP: &str = "config.flags";
 
-/// What the help text says about the flags of a [`Manager`](crate::config::Manager).
+/// What the help text says about the flags of a [`Manager`](crate::Manager).
 #[derive(Clone, Debug, Default)]
 pub struct FlagOptions {
     descriptions: Vec<(String, String)>,
@@ -48,7 +48,7 @@ impl FlagOptions {
     }
 }
 
-/// The result of [`Manager::parse_args`](crate::config::Manager::parse_args).
+/// The result of [`Manager::parse_args`](crate::Manager::parse_args).
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 pub struct Arguments<A> {

@@ -2,13 +2,13 @@
 
 use serde::Deserialize;
 
-use crate::config::de::Node;
-use crate::config::manager::merge::with_key_spelling_of;
-use crate::config::tree::declared_names::Names;
-use crate::config::tree::path::{KeyIndex, Path, PathList};
-use crate::config::tree::raw_value::{Entries, RawMap, RawValue, default_for_any_item};
-use crate::config::tree::value::{Map, Value};
-use crate::config::tree::value_kind::ValueKind;
+use crate::de::Node;
+use crate::manager::merge::with_key_spelling_of;
+use crate::tree::declared_names::Names;
+use crate::tree::path::{KeyIndex, Path, PathList};
+use crate::tree::raw_value::{Entries, RawMap, RawValue, default_for_any_item};
+use crate::tree::value::{Map, Value};
+use crate::tree::value_kind::ValueKind;
 
 /// The values whose type differs from that of their default, each as `path: expected …, found …`.
 #[derive(Debug, Default, PartialEq)]
@@ -141,8 +141,8 @@ fn convert_value<'a>(value: &mut RawValue, default: &'a Value, strict: bool, ind
     }
 }
 
-/// For a map in a list, which may be another variant than the default's item. There, `"8080"` may be a code, and `"no"` a
-/// country. But most languages would take `"false"` for true.
+/// For a map in a list, which may be another variant than the default's item. There, `"8080"` may be a code, and `"no"`
+/// a country. But most languages would take `"false"` for true.
 fn convert_quoted_booleans<'a>(value: &mut RawValue, default: &'a Value, index: &KeyIndex<'a>) {
     match (value, default) {
         (RawValue::Map(map), Value::Map(defaults)) => {

@@ -1,7 +1,7 @@
 //! What a Rust type has read of a configuration. No I/O.
 
-use crate::config::de::{Asked, Visit};
-use crate::config::tree::value::{Map, Value};
+use crate::de::{Asked, Visit};
+use crate::tree::value::{Map, Value};
 
 /// What a Rust type has read of a merged document.
 #[derive(Debug, Default)]

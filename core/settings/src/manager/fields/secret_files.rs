@@ -6,19 +6,19 @@ use std::collections::btree_map::Entry;
 use super::Field;
 use super::environment::{Environment, names_of};
 use super::variables::ReadVariables;
-use crate::base::error::printable;
-use crate::config::source::SecretFields;
-use crate::config::tree::raw_value::RawMap;
+use crate::source::SecretFields;
+use crate::tree::raw_value::RawMap;
+use common::error::printable;
 
 /// The fields of a program that has defaults or a class.
-pub(in crate::config::manager) struct KnownFields {
+pub(in crate::manager) struct KnownFields {
     fields: Vec<Field>,
     /// The indices of the fields, by each name of their variables.
     by_name: BTreeMap<String, Vec<usize>>,
 }
 
 impl KnownFields {
-    pub(in crate::config::manager) fn new(fields: Vec<Field>) -> Self {
+    pub(in crate::manager) fn new(fields: Vec<Field>) -> Self {
         let mut by_name = BTreeMap::<_, Vec<_>>::new();
         for (index, field) in fields.iter().enumerate() {
             for name in names_of("", &field.path) {
@@ -54,7 +54,7 @@ impl SecretFields for KnownFields {
 }
 
 /// The fields of a Rust type without defaults, which only the type can tell.
-pub(in crate::config::manager) struct FieldsOfType(pub(in crate::config::manager) ReadVariables);
+pub(in crate::manager) struct FieldsOfType(pub(in crate::manager) ReadVariables);
 
 impl FieldsOfType {
     /// None if a text is no list or map where the type expects one.

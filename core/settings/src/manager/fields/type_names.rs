@@ -4,10 +4,10 @@ use std::collections::BTreeMap;
 
 use serde::de::DeserializeOwned;
 
-use crate::config::de::{self, Asked};
-use crate::config::tree::declared_names::{Role, TypeRule};
-use crate::config::tree::letter_case::{normalize_name, resolve};
-use crate::config::tree::raw_value::{RawMap, RawValue};
+use crate::de::{self, Asked};
+use crate::tree::declared_names::{Role, TypeRule};
+use crate::tree::letter_case::{normalize_name, resolve};
+use crate::tree::raw_value::{RawMap, RawValue};
 
 /// One type in the description of a class. It refers to other types by their index; the class itself is the first.
 #[derive(Clone, Debug, Default)]

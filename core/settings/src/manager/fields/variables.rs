@@ -9,11 +9,11 @@ use serde::de::DeserializeOwned;
 
 use super::environment::{Environment, is_set_by_kubernetes, refusal, variable_prefix};
 use super::{Kind, variable};
-use crate::base::error::Result;
-use crate::config::de::{self, Asked, DURATION_FIELDS};
-use crate::config::tree::letter_case::resolve;
-use crate::config::tree::raw_value::{RawMap, RawValue};
-use crate::config::tree::value::Value;
+use crate::de::{self, Asked, DURATION_FIELDS};
+use crate::tree::letter_case::resolve;
+use crate::tree::raw_value::{RawMap, RawValue};
+use crate::tree::value::Value;
+use common::error::Result;
 
 /// How many documents the type gets for one variable. Nested maps allow very many splits of a long name.
 const MAX_PROBES: usize = 200;

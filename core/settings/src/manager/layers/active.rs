@@ -3,14 +3,14 @@
 use std::sync::{Arc, OnceLock};
 
 use super::Generation;
-use crate::config::document::Document;
-use crate::config::manager::fields::reading::Reading;
-use crate::config::manager::setup::{RustType, Settings};
-use crate::config::tree::change::difference;
-use crate::config::tree::declared_names::Names;
-use crate::config::tree::path::value_at;
-use crate::config::tree::raw_value::RawMap;
-use crate::config::tree::value::{Map, Value};
+use crate::document::Document;
+use crate::manager::fields::reading::Reading;
+use crate::manager::setup::{RustType, Settings};
+use crate::tree::change::difference;
+use crate::tree::declared_names::Names;
+use crate::tree::path::value_at;
+use crate::tree::raw_value::RawMap;
+use crate::tree::value::{Map, Value};
 
 /// The names of the operations in errors.
 pub(crate) const READ: &str = "config.read";

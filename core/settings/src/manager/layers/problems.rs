@@ -4,8 +4,8 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use crate::base::error::{Error, ErrorKind};
-use crate::base::time::SuspendAwareInstant;
+use common::error::{Error, ErrorKind};
+use common::time::SuspendAwareInstant;
 
 #[derive(Default)]
 pub(super) struct Problems {

@@ -3,12 +3,12 @@
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
-use crate::base::time::SuspendAwareInstant;
-use crate::config::document::Document;
-use crate::config::report::Stamp;
-use crate::config::source::{ConfigChange, PendingLoad, SourceWatch};
-use crate::config::tree::raw_value::RawMap;
-use crate::protocol::watch::Staleness;
+use crate::document::Document;
+use crate::report::Stamp;
+use crate::source::{ConfigChange, PendingLoad, SourceWatch};
+use crate::tree::raw_value::RawMap;
+use common::staleness::Staleness;
+use common::time::SuspendAwareInstant;
 
 /// How long a watch may take to load the document before the known document counts as outdated.
 const MAX_NORMAL_LOAD_TIME: Duration = Duration::from_secs(1);

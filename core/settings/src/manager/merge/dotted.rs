@@ -7,12 +7,12 @@ use std::cell::OnceCell;
 use std::collections::BTreeMap;
 
 use super::{MAX_SPELLINGS, dotted_under};
-use crate::config::tree::declared_names::Names;
-use crate::config::tree::flatten::MAX_DEPTH;
-use crate::config::tree::letter_case::normalize_name;
-use crate::config::tree::path::Node;
-use crate::config::tree::raw_value::{Entries, RawMap, RawValue};
-use crate::config::tree::value_kind::ValueKind;
+use crate::tree::declared_names::Names;
+use crate::tree::flatten::MAX_DEPTH;
+use crate::tree::letter_case::normalize_name;
+use crate::tree::path::Node;
+use crate::tree::raw_value::{Entries, RawMap, RawValue};
+use crate::tree::value_kind::ValueKind;
 
 /// The entries of a lower map by their key without case, `_` and `-`.
 pub(super) struct Index<'a>(BTreeMap<String, Vec<Entry<'a>>>);

@@ -5,29 +5,29 @@
 use std::collections::BTreeMap;
 
 use super::MAX_SPELLINGS;
-use crate::config::tree::declared_names::Names;
-use crate::config::tree::key_map::KeyMap;
-use crate::config::tree::letter_case::{lower, normalize_name};
-use crate::config::tree::path::{KeyIndex, Node, Path, value_at};
-use crate::config::tree::raw_value::{Entries, RawMap, RawValue};
-use crate::config::tree::value::{Map, Value};
+use crate::tree::declared_names::Names;
+use crate::tree::key_map::KeyMap;
+use crate::tree::letter_case::{lower, normalize_name};
+use crate::tree::path::{KeyIndex, Node, Path, value_at};
+use crate::tree::raw_value::{Entries, RawMap, RawValue};
+use crate::tree::value::{Map, Value};
 
 /// A stored value that a program does not get, because it reads another spelling. Both are keys of the document.
-pub(in crate::config::manager) struct Unread {
-    pub(in crate::config::manager) keys: Vec<String>,
-    pub(in crate::config::manager) read_instead: Vec<String>,
+pub(in crate::manager) struct Unread {
+    pub(in crate::manager) keys: Vec<String>,
+    pub(in crate::manager) read_instead: Vec<String>,
 }
 
 impl Unread {
     /// Whether `path` has its spelling, and not that of the value that is read.
-    pub(in crate::config::manager) fn is_named_by(&self, path: &str) -> bool {
+    pub(in crate::manager) fn is_named_by(&self, path: &str) -> bool {
         let names = lower(&Path::parse(path).flat());
         lower(&self.keys.join(".")) == names && lower(&self.read_instead.join(".")) != names
     }
 
     /// Refuses to remove it with the one that is read, if it is in what seems to be another program's section: one such
     /// as `webhook` beside `web_hook`, with names that this program does not declare.
-    pub(in crate::config::manager) fn check_removal(&self, document: &RawMap, names: &Names) -> Result<(), String> {
+    pub(in crate::manager) fn check_removal(&self, document: &RawMap, names: &Names) -> Result<(), String> {
         let [copy, read] = self.values_in(document);
         let words = |keys: &[String]| lower(&keys.join(".")).replace('-', "_") + ".";
         let is_foreign = |section: &[String]| {
@@ -53,7 +53,7 @@ impl Unread {
 
 /// Refuses a write that has changed one spelling while the program's type, with the values `fields`, reads another. The
 /// merge does not choose where no lower layer has the value.
-pub(in crate::config::manager) fn check_write(
+pub(in crate::manager) fn check_write(
     [before, after]: [&RawMap; 2],
     fields: &Map,
     names: &Names,
@@ -82,7 +82,7 @@ pub(super) fn choose(respelled: &mut RawMap, document: &RawMap, names: &Names) {
 }
 
 /// The values of `document` that have lost against another spelling. `fields` is what the program has made of it.
-pub(in crate::config::manager) fn unread<N: Node>(
+pub(in crate::manager) fn unread<N: Node>(
     document: &RawMap,
     fields: &impl KeyMap<Value = N>,
     names: &Names,

@@ -6,8 +6,8 @@ use std::cell::OnceCell;
 use std::collections::BTreeMap;
 
 use super::dotted::Index;
-use crate::config::tree::letter_case::{lower, normalize_name};
-use crate::config::tree::raw_value::{RawMap, RawValue};
+use crate::tree::letter_case::{lower, normalize_name};
+use crate::tree::raw_value::{RawMap, RawValue};
 
 pub(super) struct Known<'a> {
     pub(super) map: &'a RawMap,

@@ -4,9 +4,9 @@
 //! `blog.internal`. Only a type, or a lower layer that has the whole path, says otherwise.
 
 use super::{Level, dotted_under};
-use crate::config::tree::letter_case::normalize_name;
-use crate::config::tree::path::Node;
-use crate::config::tree::raw_value::{RawMap, RawValue};
+use crate::tree::letter_case::normalize_name;
+use crate::tree::path::Node;
+use crate::tree::raw_value::{RawMap, RawValue};
 
 impl Level<'_, '_> {
     /// Whether `value` is a map whose exact name `key` was split, with a map as the result that no lower layer has.

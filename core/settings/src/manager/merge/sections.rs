@@ -4,10 +4,10 @@
 
 use std::collections::BTreeMap;
 
-use crate::config::tree::declared_names::{Names, Role};
-use crate::config::tree::letter_case::{normalize_name, resolve_key};
-use crate::config::tree::path::Node;
-use crate::config::tree::raw_value::{Entries, RawMap, RawValue};
+use crate::tree::declared_names::{Names, Role};
+use crate::tree::letter_case::{normalize_name, resolve_key};
+use crate::tree::path::Node;
+use crate::tree::raw_value::{Entries, RawMap, RawValue};
 
 /// Joins the sections of `map`, at any depth. `known` is the map that the lower layers have in the same place.
 pub(super) fn join(map: &mut RawMap, known: &Entries, names: &Names) {

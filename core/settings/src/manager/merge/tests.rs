@@ -3,12 +3,12 @@ use std::collections::BTreeMap;
 use proptest::prelude::*;
 
 use super::*;
-use crate::config::tree::raw_value::Variant;
-use crate::config::tree::value::Map;
-use crate::config::yaml;
+use crate::tree::raw_value::Variant;
+use crate::tree::value::Map;
+use crate::yaml;
 
 /// Parses a document from YAML, keeping the text in which each value was written.
-pub(in crate::config::manager) fn raw(text: &str) -> RawMap {
+pub(in crate::manager) fn raw(text: &str) -> RawMap {
     match yaml::read(text).map(|parsed| parsed.value) {
         Ok(RawValue::Map(map)) => map,
         other => panic!("{text}: {other:?}"),
@@ -16,7 +16,7 @@ pub(in crate::config::manager) fn raw(text: &str) -> RawMap {
 }
 
 /// Parses a document from YAML.
-pub(in crate::config::manager) fn map(text: &str) -> Map {
+pub(in crate::manager) fn map(text: &str) -> Map {
     match yaml::parse(text) {
         Ok(Value::Map(map)) => map,
         other => panic!("{text}: {other:?}"),

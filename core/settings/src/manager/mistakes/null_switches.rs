@@ -3,12 +3,12 @@
 //! Only a file and a manager's own write are refused for it. A null in etcd applies, because programs already run with
 //! what the library has stored there.
 
-use crate::config::manager::fields::kinds::{Check, nulls_for_true};
-use crate::config::manager::layers::Stack;
-use crate::config::manager::setup::Settings;
-use crate::config::tree::path::{KeyIndex, Path};
-use crate::config::tree::raw_value::RawMap;
-use crate::config::tree::value_kind::ValueKind;
+use crate::manager::fields::kinds::{Check, nulls_for_true};
+use crate::manager::layers::Stack;
+use crate::manager::setup::Settings;
+use crate::tree::path::{KeyIndex, Path};
+use crate::tree::raw_value::RawMap;
+use crate::tree::value_kind::ValueKind;
 
 /// Why `merged` is refused, if such a null in it comes from a file.
 pub(crate) fn refusal(merged: &RawMap, stack: &Stack, settings: &Settings) -> Option<String> {

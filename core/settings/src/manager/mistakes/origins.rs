@@ -3,14 +3,14 @@
 use std::cmp::Ordering;
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::base::secrets::is_secret_name;
-use crate::config::manager::fields::environment::variable_at;
-use crate::config::manager::layers::Stack;
-use crate::config::manager::merge::{merge_into, with_key_spelling_of};
-use crate::config::manager::setup::Settings;
-use crate::config::tree::letter_case::Matching;
-use crate::config::tree::path::{Node, Path, value_at};
-use crate::config::tree::raw_value::{RawMap, RawValue};
+use crate::manager::fields::environment::variable_at;
+use crate::manager::layers::Stack;
+use crate::manager::merge::{merge_into, with_key_spelling_of};
+use crate::manager::setup::Settings;
+use crate::tree::letter_case::Matching;
+use crate::tree::path::{Node, Path, value_at};
+use crate::tree::raw_value::{RawMap, RawValue};
+use common::secrets::is_secret_name;
 
 /// How many paths of a reason are looked up.
 const MAX_PATHS: usize = 10;

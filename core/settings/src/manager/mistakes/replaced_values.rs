@@ -1,16 +1,16 @@
 //! Finds values that a map of a higher layer has replaced, probably by mistake. No I/O.
 //!
-//! Such a map comes from a name with a dot that was set without quotes, such as `sqlalchemy.pool` beside `sqlalchemy`, or
-//! from the path of a list's item, such as `servers.1.port`. If etcd's keys have formed it, nobody may have meant a map,
-//! so it is refused. In a file, somebody has written it.
+//! Such a map comes from a name with a dot that was set without quotes, such as `sqlalchemy.pool` beside `sqlalchemy`,
+//! or from the path of a list's item, such as `servers.1.port`. If etcd's keys have formed it, nobody may have meant a
+//! map, so it is refused. In a file, somebody has written it.
 
 use super::similar_names::MAX_WARNINGS;
-use crate::base::escape::shell_word;
-use crate::config::manager::merge::dotted_under;
-use crate::config::tree::declared_names::Names;
-use crate::config::tree::path::{Path, index};
-use crate::config::tree::raw_value::{RawMap, RawValue, Replaced};
-use crate::config::tree::value_kind::ValueKind;
+use crate::manager::merge::dotted_under;
+use crate::tree::declared_names::Names;
+use crate::tree::path::{Path, index};
+use crate::tree::raw_value::{RawMap, RawValue, Replaced};
+use crate::tree::value_kind::ValueKind;
+use common::escape::shell_word;
 
 /// Why `merged` is refused, if a map from etcd has replaced a value.
 pub(crate) fn refusal(merged: &RawMap, names: &Names) -> Option<String> {

@@ -1,13 +1,14 @@
-//! Finds names of different layers that were probably meant to be one, such as `new-checkout` and `new_checkout`. No I/O.
+//! Finds names of different layers that were probably meant to be one, such as `new-checkout` and `new_checkout`. No
+//! I/O.
 
 use std::cell::LazyCell;
 use std::collections::BTreeMap;
 
-use crate::config::manager::layers::Stack;
-use crate::config::manager::merge::{MAX_SPELLINGS, with_key_spelling_of};
-use crate::config::tree::letter_case::{Matching, normalize_name};
-use crate::config::tree::path::{Node, Path, value_at};
-use crate::config::tree::raw_value::{Entries, RawMap};
+use crate::manager::layers::Stack;
+use crate::manager::merge::{MAX_SPELLINGS, with_key_spelling_of};
+use crate::tree::letter_case::{Matching, normalize_name};
+use crate::tree::path::{Node, Path, value_at};
+use crate::tree::raw_value::{Entries, RawMap};
 
 pub(super) const MAX_WARNINGS: usize = 100;
 

@@ -1,4 +1,5 @@
-//! Finds the fields that one file sets twice, as `max_conns` and `max-conns`, or as `db.port` and `db: {port: …}`. No I/O.
+//! Finds the fields that one file sets twice, as `max_conns` and `max-conns`, or as `db.port` and `db: {port: …}`. No
+//! I/O.
 //!
 //! Only names that the program declares count: two keys of a map of data are two entries.
 
@@ -6,13 +7,13 @@ use std::borrow::Cow;
 use std::collections::BTreeMap;
 
 use super::similar_names::MAX_WARNINGS;
-use crate::config::manager::merge::MAX_SPELLINGS;
-use crate::config::tree::declared_names::Names;
-use crate::config::tree::flatten::MAX_DEPTH;
-use crate::config::tree::letter_case::{Matching, NameRule, normalize_name};
-use crate::config::tree::path::{KeyIndex, Node, Path};
-use crate::config::tree::raw_value::{Entries, RawMap, RawValue};
-use crate::config::tree::value::Map;
+use crate::manager::merge::MAX_SPELLINGS;
+use crate::tree::declared_names::Names;
+use crate::tree::flatten::MAX_DEPTH;
+use crate::tree::letter_case::{Matching, NameRule, normalize_name};
+use crate::tree::path::{KeyIndex, Node, Path};
+use crate::tree::raw_value::{Entries, RawMap, RawValue};
+use crate::tree::value::Map;
 
 /// The keys of two entries of a file that set the same field.
 pub(crate) type Pair = [Vec<String>; 2];

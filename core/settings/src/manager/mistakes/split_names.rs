@@ -3,7 +3,7 @@
 //! A type may read the plain key `levels.db.engine` as the name `db.engine`, because the map `db` comes only from its
 //! dots. That ends when a write empties the map, or gives one of its keys a comment with the exact names.
 
-use crate::config::tree::raw_value::{RawMap, RawValue};
+use crate::tree::raw_value::{RawMap, RawValue};
 
 /// What to append to the refusal of a write that changes `old` to `new`. Usually nothing.
 pub(crate) fn advice(old: &RawMap, new: &RawMap, reason: &str, lacks_field: bool) -> &'static str {

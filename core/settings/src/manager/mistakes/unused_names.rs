@@ -4,16 +4,16 @@ use std::cell::LazyCell;
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::similar_names::MAX_WARNINGS;
-use crate::config::manager::fields::Kind;
-use crate::config::manager::fields::kinds::{has_only_fields, paths_without_field};
-use crate::config::manager::merge::with_key_spelling_of;
-use crate::config::manager::setup::Settings;
-use crate::config::tree::declared_names::Names;
-use crate::config::tree::key_map::KeyMap;
-use crate::config::tree::letter_case::{Matching, normalize_name};
-use crate::config::tree::path::{KeyIndex, Node, Path, value_at};
-use crate::config::tree::raw_value::{Entries, RawMap, RawValue};
-use crate::config::tree::value::{Map, Value};
+use crate::manager::fields::Kind;
+use crate::manager::fields::kinds::{has_only_fields, paths_without_field};
+use crate::manager::merge::with_key_spelling_of;
+use crate::manager::setup::Settings;
+use crate::tree::declared_names::Names;
+use crate::tree::key_map::KeyMap;
+use crate::tree::letter_case::{Matching, normalize_name};
+use crate::tree::path::{KeyIndex, Node, Path, value_at};
+use crate::tree::raw_value::{Entries, RawMap, RawValue};
+use crate::tree::value::{Map, Value};
 
 /// How many unused names are compared with the fields around them.
 const MAX_COMPARED_NAMES: usize = 1000;

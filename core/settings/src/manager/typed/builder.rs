@@ -9,11 +9,11 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 
 use super::typed_value::Defaults;
-use crate::base::error::Result;
-use crate::config::Manager;
-use crate::config::document::Document;
-use crate::config::manager::setup::{SavedDefaults, Setup};
-use crate::config::source::Source;
+use crate::document::Document;
+use crate::manager::Manager;
+use crate::manager::setup::{SavedDefaults, Setup};
+use crate::source::Source;
+use common::error::Result;
 
 /// The state of a [`Manager`] that has a configuration: its defaults, or one that it has loaded.
 #[derive(Clone, Copy, Debug)]
@@ -191,7 +191,7 @@ impl<T: DeserializeOwned + Send + Sync + 'static, State> Manager<T, State> {
     /// etcd. Default: false, so that it fails to start.
     ///
     /// This concerns the first read and [`Manager::start_watch`]. It needs a client with a
-    /// [`cache_dir`](crate::ClientConfig::cache_dir). See "Rolling out a change" in `docs/rollout.md`.
+    /// `ClientConfig::cache_dir`. See "Rolling out a change" in `docs/rollout.md`.
     ///
     /// A source in etcd with a value that is not valid YAML gets its last accepted document too, while the other
     /// sources load as usual. A file with invalid YAML still fails the start.
@@ -209,7 +209,7 @@ impl<T: DeserializeOwned + Send + Sync + 'static, State> Manager<T, State> {
     /// the same state, because the sources are validated together. A path counts as unknown if `T` serializes no field
     /// for it, or with a generic map if the defaults have none. See "Rolling out a change" in `docs/rollout.md`.
     ///
-    /// [Close](crate::Client::close) the client before the program exits, also at SIGTERM. Otherwise, and if the
+    /// Close the client before the program exits, also at SIGTERM. Otherwise, and if the
     /// manager is dropped by a panic, the program counts as crashed.
     ///
     /// Each report has a lease, and costs one Raft proposal for each change of its document or state, and two at its

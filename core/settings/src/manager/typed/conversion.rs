@@ -1,7 +1,7 @@
 //! Converts the layers of a configuration to a Rust type. No I/O.
 //!
-//! The layers are merged without knowing the type, and serde describes a type only by its errors. So after an error that
-//! the merge or a variable may have caused, the document is corrected, and the type gets it again.
+//! The layers are merged without knowing the type, and serde describes a type only by its errors. So after an error
+//! that the merge or a variable may have caused, the document is corrected, and the type gets it again.
 //! - `aliases`: two layers have different names for one field.
 //! - `forms`: where serde buffers values, it does not say whether it wants `80` as a number or as a string.
 
@@ -14,13 +14,13 @@ use std::sync::Arc;
 use serde::de::DeserializeOwned;
 
 use self::forms::Forms;
-use crate::config::de::{self, Asked, Cause, Mismatch, Visit};
-use crate::config::manager::layers::Stack;
-use crate::config::manager::merge::merge;
-use crate::config::tree::letter_case::resolve_key;
-use crate::config::tree::path::Path;
-use crate::config::tree::raw_value::{RawMap, RawValue};
-use crate::config::tree::value::Value;
+use crate::de::{self, Asked, Cause, Mismatch, Visit};
+use crate::manager::layers::Stack;
+use crate::manager::merge::merge;
+use crate::tree::letter_case::resolve_key;
+use crate::tree::path::Path;
+use crate::tree::raw_value::{RawMap, RawValue};
+use crate::tree::value::Value;
 
 /// How many values the type may get in all attempts together, and the limits of the number of attempts.
 const MAX_VALUES: usize = 1_000_000;

@@ -9,13 +9,13 @@ use std::cell::LazyCell;
 
 use serde::de::DeserializeOwned;
 
-use crate::config::de::{self, Asked, Cause, Mismatch, Visit};
-use crate::config::document::Document;
-use crate::config::manager::fields::{Field, Kind};
-use crate::config::manager::setup::Settings;
-use crate::config::tree::change::difference;
-use crate::config::tree::raw_value::{RawMap, RawValue, Variant};
-use crate::config::tree::value::{Map, Value};
+use crate::de::{self, Asked, Cause, Mismatch, Visit};
+use crate::document::Document;
+use crate::manager::fields::{Field, Kind};
+use crate::manager::setup::Settings;
+use crate::tree::change::difference;
+use crate::tree::raw_value::{RawMap, RawValue, Variant};
+use crate::tree::value::{Map, Value};
 
 /// The keys that lead to a map in the defaults.
 pub(super) type Path = Vec<String>;

@@ -8,8 +8,8 @@ use futures_util::FutureExt;
 use tokio::sync::watch;
 use tokio_util::sync::DropGuard;
 
-use crate::base::error::{Error, panic_message};
-use crate::config::manager::engine::changes::{BeforeFailure, Change, Changes};
+use crate::manager::engine::changes::{BeforeFailure, Change, Changes};
+use common::error::{Error, panic_message};
 
 /// None until a configuration without defaults is loaded, and after its reset.
 pub(super) type Active<T> = Option<Arc<T>>;
@@ -85,6 +85,6 @@ pub(super) async fn run_async<T: Send + Sync + 'static, F>(
 /// Calls a handler, and returns the message of its panic, if there is one.
 pub(super) fn call_catching_panic(handler: impl FnOnce()) -> Option<String> {
     let panic = catch_unwind(AssertUnwindSafe(handler)).err()?;
-    tracing::error!("a handler of the configuration panicked; the others are still called");
+    log!(ERROR, "a handler of the configuration panicked; the others are still called");
     Some(panic_message(&*panic).to_owned())
 }

@@ -5,9 +5,9 @@ use std::sync::Arc;
 
 use tokio::sync::watch;
 
-use crate::base::event_stream::EventStream;
+use common::event_stream::EventStream;
 
-/// The changes of a [`Manager`](crate::config::Manager)'s configuration. It does not keep the manager alive.
+/// The changes of a [`Manager`](crate::Manager)'s configuration. It does not keep the manager alive.
 #[must_use = "the subscription ends when this is dropped"]
 pub struct ManagerChanges<T>(watch::Receiver<Option<Arc<T>>>);
 

@@ -12,25 +12,25 @@ use super::enums::{self, Enums};
 use super::handlers::{self, Active, ChangeHandler, ErrorHandler, Handlers, call_catching_panic};
 use super::typed_changes::ManagerChanges;
 use super::typed_value::{self, Converted, Defaults, Refusal};
-use crate::base::error::{Error, ErrorKind, Result};
-use crate::base::sync::locked;
-use crate::base::time::Backoff;
-use crate::config::document::Document;
-use crate::config::edit::Written;
-use crate::config::manager::engine::candidate::Candidate;
-use crate::config::manager::engine::changes::Changes;
-use crate::config::manager::engine::first_loads::{MAX_PAUSE, MIN_PAUSE};
-use crate::config::manager::engine::sources_watch::{UnexpectedEnd, Watch, report_end};
-use crate::config::manager::engine::steps::Step;
-use crate::config::manager::engine::{Engine, Snapshot};
-use crate::config::manager::fields::reading::Reading;
-use crate::config::manager::fields::{type_names, variables};
-use crate::config::manager::layers::Stack;
-use crate::config::manager::layers::active::WRITE;
-use crate::config::manager::merge::values_not_in;
-use crate::config::manager::setup::{RustType, Setup};
-use crate::config::manager::write::assignment::Assignment;
-use crate::config::tree::raw_value::RawMap;
+use crate::document::Document;
+use crate::edit::Written;
+use crate::manager::engine::candidate::Candidate;
+use crate::manager::engine::changes::Changes;
+use crate::manager::engine::first_loads::{MAX_PAUSE, MIN_PAUSE};
+use crate::manager::engine::sources_watch::{UnexpectedEnd, Watch, report_end};
+use crate::manager::engine::steps::Step;
+use crate::manager::engine::{Engine, Snapshot};
+use crate::manager::fields::reading::Reading;
+use crate::manager::fields::{type_names, variables};
+use crate::manager::layers::Stack;
+use crate::manager::layers::active::WRITE;
+use crate::manager::merge::values_not_in;
+use crate::manager::setup::{RustType, Setup};
+use crate::manager::write::assignment::Assignment;
+use crate::tree::raw_value::RawMap;
+use common::error::{Error, ErrorKind, Result};
+use common::sync::locked;
+use common::time::Backoff;
 
 type ConfigRefused = Box<dyn StdError + Send + Sync>;
 pub(crate) type Validator<T> = Arc<dyn Fn(&T) -> Result<(), ConfigRefused> + Send + Sync>;
@@ -109,7 +109,7 @@ impl<T: DeserializeOwned + Send + Sync + 'static> TypedEngine<T> {
                 }
                 Err(error) if waits_until_available => {
                     let name = &self.engine.settings().name;
-                    tracing::warn!(%error, name, "the configuration cannot be read yet; trying again");
+                    log!(WARN, %error, name, "the configuration cannot be read yet; trying again");
                     pause.pause().await;
                 }
                 read => return read,
@@ -180,7 +180,7 @@ impl<T: DeserializeOwned + Send + Sync + 'static> TypedEngine<T> {
         let step = self.engine.accept(candidate, document, Some(Arc::new(value))).await?;
         if matches!(step, Step::Done) && !fields.is_empty() {
             let name = &self.engine.settings().name;
-            tracing::warn!(name, ?fields, "update cannot store fields that are not serialized: use set");
+            log!(WARN, name, ?fields, "update cannot store fields that are not serialized: use set");
         }
         self.call_handlers();
         Ok(step)
@@ -239,7 +239,7 @@ impl<T: DeserializeOwned + Send + Sync + 'static> TypedEngine<T> {
         let failed = move |why: &str| {
             if let Some(manager) = manager.upgrade().filter(|_| !is_stopped.is_cancelled()) {
                 let error = manager.engine.handler_failed(why);
-                tracing::warn!(%error, "the configuration stays active");
+                log!(WARN, %error, "the configuration stays active");
                 manager.report(&error);
             }
         };

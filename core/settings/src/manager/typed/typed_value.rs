@@ -6,18 +6,18 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 
 use super::conversion::{Attempt, Conversion, missing_field};
-use crate::base::error::Result;
-use crate::config::de::{self, Asked, Cause, Mismatch, Visit};
-use crate::config::document::Document;
-use crate::config::manager::fields::reading::Reading;
-use crate::config::manager::layers::Stack;
-use crate::config::manager::merge::merge;
-use crate::config::manager::setup::Settings;
-use crate::config::ser::ToValue;
-use crate::config::tree::letter_case::resolve_key;
-use crate::config::tree::path::{KeyIndex, Path, value_at};
-use crate::config::tree::raw_value::{RawMap, RawValue};
-use crate::config::tree::value::{Map, Value};
+use crate::de::{self, Asked, Cause, Mismatch, Visit};
+use crate::document::Document;
+use crate::manager::fields::reading::Reading;
+use crate::manager::layers::Stack;
+use crate::manager::merge::merge;
+use crate::manager::setup::Settings;
+use crate::ser::ToValue;
+use crate::tree::letter_case::resolve_key;
+use crate::tree::path::{KeyIndex, Path, value_at};
+use crate::tree::raw_value::{RawMap, RawValue};
+use crate::tree::value::{Map, Value};
+use common::error::Result;
 
 /// The defaults of a program, with what a manager needs of `Serialize`.
 pub(crate) struct Defaults<T> {

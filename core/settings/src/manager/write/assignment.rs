@@ -3,18 +3,18 @@
 use std::sync::Arc;
 
 use super::dotted_keys::Parts;
-use crate::base::error::{Error, ErrorKind, Result};
-use crate::config::manager::merge::{duplicates, merge};
-use crate::config::manager::setup::Settings;
-use crate::config::patch::{Replacement, check_path};
-use crate::config::tree::declared_names::Names;
-use crate::config::tree::flatten::check_raw_depth;
-use crate::config::tree::json;
-use crate::config::tree::path::{Node, Path, value_at};
-use crate::config::tree::raw_value::{RawMap, RawValue};
-use crate::config::tree::value::{Map, Value};
-use crate::config::tree::value_kind::ValueKind;
-use crate::config::yaml;
+use crate::manager::merge::{duplicates, merge};
+use crate::manager::setup::Settings;
+use crate::patch::{Replacement, check_path};
+use crate::tree::declared_names::Names;
+use crate::tree::flatten::check_raw_depth;
+use crate::tree::json;
+use crate::tree::path::{Node, Path, value_at};
+use crate::tree::raw_value::{RawMap, RawValue};
+use crate::tree::value::{Map, Value};
+use crate::tree::value_kind::ValueKind;
+use crate::yaml;
+use common::error::{Error, ErrorKind, Result};
 
 const SET: &str = "config.set";
 const UNSET: &str = "config.unset";
@@ -161,11 +161,11 @@ impl Assignment {
             let why = "is hidden by an override, a flag, an environment variable or an overlay";
             let is_map = matches!(self.value, Some(RawValue::Map(_)));
             let secrets = if is_map { "; a secret from there is only stored if it is set by its own path" } else { "" };
-            tracing::warn!(name = settings.name, "the change of {path:?} is stored, but {why}{secrets}");
+            log!(WARN, name = settings.name, "the change of {path:?} is stored, but {why}{secrets}");
         } else if self.value.as_ref().is_some_and(|value| value.kind() != ValueKind::Null)
             && fields.is_some_and(lacks_field)
         {
-            tracing::warn!(name = settings.name, "{path:?} is stored, but matches no field of the configuration");
+            log!(WARN, name = settings.name, "{path:?} is stored, but matches no field of the configuration");
         }
     }
 }

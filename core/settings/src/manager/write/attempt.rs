@@ -5,11 +5,11 @@ use std::time::Duration;
 
 use super::assignment::Assignment;
 use super::turns::{Turn, Turns};
-use crate::base::error::{Error, ErrorKind, Result};
-use crate::base::time::Backoff;
-use crate::config::document::Document;
-use crate::config::edit::Edit;
-use crate::config::tree::raw_value::RawMap;
+use crate::document::Document;
+use crate::edit::Edit;
+use crate::tree::raw_value::RawMap;
+use common::error::{Error, ErrorKind, Result};
+use common::time::Backoff;
 
 /// How long to wait before a change that was in conflict is tried again.
 const MIN_PAUSE: Duration = Duration::from_millis(1);

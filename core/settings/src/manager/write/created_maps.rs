@@ -2,13 +2,13 @@
 
 use std::collections::BTreeMap;
 
-use crate::config::created_map::CreatedMap;
-use crate::config::manager::setup::Settings;
-use crate::config::patch::Replacement;
-use crate::config::tree::letter_case::Matching;
-use crate::config::tree::path::{Path, value_at};
-use crate::config::tree::raw_value::{RawMap, RawValue};
-use crate::config::tree::value::{Map, Value};
+use crate::created_map::CreatedMap;
+use crate::manager::setup::Settings;
+use crate::patch::Replacement;
+use crate::tree::letter_case::Matching;
+use crate::tree::path::{Path, value_at};
+use crate::tree::raw_value::{RawMap, RawValue};
+use crate::tree::value::{Map, Value};
 
 /// By their keys, each with its content after the manager's last `set` or `unset`. Whoever has changed that content may
 /// have written the map on purpose.
@@ -52,6 +52,6 @@ pub(crate) fn warn_of_removed_section(settings: &Settings, change: &Replacement,
     let is_section = above.is_empty() || settings.names.is_declared(above, name);
     if is_section && path.find(active, &settings.names).is_none_or(|(_, value)| value.is_null()) {
         let why = "`set` had created it, and its last value is removed; to keep it on, set it to {}";
-        tracing::warn!(name = settings.name, "the section {path:?} is off again: {why}");
+        log!(WARN, name = settings.name, "the section {path:?} is off again: {why}");
     }
 }

@@ -2,11 +2,11 @@
 //!
 //! `set` and `unset` of the section must change them too, or they would override the result.
 
-use crate::config::manager::merge::{merge, with_key_spelling_of};
-use crate::config::tree::declared_names::Names;
-use crate::config::tree::letter_case::Matching;
-use crate::config::tree::path::{KeyIndex, Node, Path, value_at};
-use crate::config::tree::raw_value::{Entries, RawMap, RawValue};
+use crate::manager::merge::{merge, with_key_spelling_of};
+use crate::tree::declared_names::Names;
+use crate::tree::letter_case::Matching;
+use crate::tree::path::{KeyIndex, Node, Path, value_at};
+use crate::tree::raw_value::{Entries, RawMap, RawValue};
 
 /// An entry of a document whose keys have all the names of a section's path, but divided in another way.
 struct Part {
@@ -63,8 +63,8 @@ impl Parts {
         self.parts.is_empty()
     }
 
-    /// Gives each part its value in `new`, the new section, and removes the parts that `new` lacks. Returns what is left
-    /// of `new` for the section's own entry. None if the parts have taken all of it.
+    /// Gives each part its value in `new`, the new section, and removes the parts that `new` lacks. Returns what is
+    /// left of `new` for the section's own entry. None if the parts have taken all of it.
     ///
     /// # Errors
     /// If it would remove a part that may be meant as an entry of its own.

@@ -6,18 +6,16 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use super::upper_values::{FormerValues, Secrets};
-use crate::base::error::{Error, Result};
-use crate::config::document::Document;
-use crate::config::edit::{
-    Edit, LeafEdit, Written, find, find_with, leaf_edits, without_defaults, without_upper_layer_values,
-};
-use crate::config::manager::fields::kinds::has_field;
-use crate::config::manager::layers::active::{ActiveConfig, WRITE};
-use crate::config::manager::setup::Settings;
-use crate::config::tree::change::{Change, difference, set};
-use crate::config::tree::path::{KeyIndex, Path, value_at};
-use crate::config::tree::raw_value::{RawMap, RawValue};
-use crate::config::tree::value::{Map, Value};
+use crate::document::Document;
+use crate::edit::{Edit, LeafEdit, Written, find, find_with, leaf_edits, without_defaults, without_upper_layer_values};
+use crate::manager::fields::kinds::has_field;
+use crate::manager::layers::active::{ActiveConfig, WRITE};
+use crate::manager::setup::Settings;
+use crate::tree::change::{Change, difference, set};
+use crate::tree::path::{KeyIndex, Path, value_at};
+use crate::tree::raw_value::{RawMap, RawValue};
+use crate::tree::value::{Map, Value};
+use common::error::{Error, Result};
 
 /// The layers as they are when a program writes.
 pub(crate) struct CurrentLayers {
@@ -29,7 +27,7 @@ pub(crate) struct CurrentLayers {
 /// The edit that makes `written` of `snapshot`.
 ///
 /// # Errors
-/// See [`Engine::write`](crate::config::manager::engine::Engine::write).
+/// See [`Engine::write`](crate::manager::engine::Engine::write).
 pub(crate) fn infer_edit<V>(
     settings: &Settings,
     snapshot: &ActiveConfig<V>,
@@ -67,7 +65,8 @@ pub(crate) fn infer_edit<V>(
     for Change { path, .. } in
         changes.iter().filter(|it| removes(it) && find_with(&upper, &it.path, names, index).is_some())
     {
-        tracing::warn!(
+        log!(
+            WARN,
             name = settings.name,
             path = Path::of(path).to_string(),
             "a removed value stays: a higher layer sets it"

@@ -6,15 +6,15 @@ use std::borrow::Cow;
 use super::assignment::Assignment;
 use super::unknown_fields::{self, Fields, Stored};
 use super::upper_values::{FormerValues, Secrets};
-use crate::base::error::{Error, Result};
-use crate::config::edit::find_with;
-use crate::config::manager::layers::active::ActiveConfig;
-use crate::config::manager::merge::with_key_spelling_of;
-use crate::config::manager::setup::Settings;
-use crate::config::tree::change::Change;
-use crate::config::tree::path::{KeyIndex, Path};
-use crate::config::tree::raw_value::{RawMap, RawValue};
-use crate::config::tree::value::Map;
+use crate::edit::find_with;
+use crate::manager::layers::active::ActiveConfig;
+use crate::manager::merge::with_key_spelling_of;
+use crate::manager::setup::Settings;
+use crate::tree::change::Change;
+use crate::tree::path::{KeyIndex, Path};
+use crate::tree::raw_value::{RawMap, RawValue};
+use crate::tree::value::Map;
+use common::error::{Error, Result};
 
 /// The assignment with the fields of `stored` that the program's type lacks, and without the secrets of other layers.
 /// `upper` merges the layers above the base.

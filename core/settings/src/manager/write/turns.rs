@@ -12,8 +12,8 @@ use std::time::Duration;
 use tokio::sync::OwnedMutexGuard;
 use tokio::time::{Instant, timeout_at};
 
-use crate::base::sync::locked;
-use crate::base::time::Deadline;
+use common::sync::locked;
+use common::time::Deadline;
 
 /// If a turn lasts longer, no write waits for it. So in an outage, all fail at about the same time.
 const TURN_TIMEOUT: Duration = Duration::from_millis(500);

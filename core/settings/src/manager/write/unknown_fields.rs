@@ -2,14 +2,14 @@
 
 use std::collections::BTreeSet;
 
-use crate::config::manager::fields::type_names::Shape;
-use crate::config::manager::setup::Settings;
-use crate::config::tree::declared_names::{Names, Role};
-use crate::config::tree::letter_case::{normalize_name, resolve};
-use crate::config::tree::list_items::{Origins, path_below};
-use crate::config::tree::path::{KeyIndex, Path};
-use crate::config::tree::raw_value::{RawMap, RawValue};
-use crate::config::tree::value::Value;
+use crate::manager::fields::type_names::Shape;
+use crate::manager::setup::Settings;
+use crate::tree::declared_names::{Names, Role};
+use crate::tree::letter_case::{normalize_name, resolve};
+use crate::tree::list_items::{Origins, path_below};
+use crate::tree::path::{KeyIndex, Path};
+use crate::tree::raw_value::{RawMap, RawValue};
+use crate::tree::value::Value;
 
 /// A value of the base.
 #[derive(Clone, Copy)]

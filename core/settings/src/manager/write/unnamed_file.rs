@@ -1,10 +1,10 @@
 //! A manager without `path` and `source` has the base `./{name}.yaml`. This refuses a write that cannot be meant for
 //! that file. No I/O.
 
-use crate::base::error::{Error, ErrorKind, Result};
-use crate::config::manager::setup::Settings;
-use crate::config::patch::Patch;
-use crate::config::tree::raw_value::RawMap;
+use crate::manager::setup::Settings;
+use crate::patch::Patch;
+use crate::tree::raw_value::RawMap;
+use common::error::{Error, ErrorKind, Result};
 
 /// # Errors
 /// ReadOnly beside an overlay in etcd, and for the file of another tool.

@@ -8,15 +8,15 @@ use std::collections::{BTreeSet, VecDeque};
 use std::rc::Rc;
 use std::sync::Arc;
 
-use crate::base::secrets::{contains_password, is_name_of_secrets, is_secret_name};
-use crate::config::edit::find_with;
-use crate::config::manager::setup::Settings;
-use crate::config::tree::change::Change;
-use crate::config::tree::json;
-use crate::config::tree::letter_case::normalize_name;
-use crate::config::tree::path::{KeyIndex, Path, value_at};
-use crate::config::tree::raw_value::RawMap;
-use crate::config::tree::value::{Map, Value};
+use crate::edit::find_with;
+use crate::manager::setup::Settings;
+use crate::tree::change::Change;
+use crate::tree::json;
+use crate::tree::letter_case::normalize_name;
+use crate::tree::path::{KeyIndex, Path, value_at};
+use crate::tree::raw_value::RawMap;
+use crate::tree::value::{Map, Value};
+use common::secrets::{contains_password, is_name_of_secrets, is_secret_name};
 
 /// How many former values are remembered.
 const MAX_FORMER_VALUES: usize = 256;

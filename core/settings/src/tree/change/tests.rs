@@ -1,7 +1,7 @@
 use proptest::prelude::*;
 
 use super::*;
-use crate::config::tree::value::tests::any_document;
+use crate::tree::value::tests::any_document;
 
 pub(crate) fn apply(document: &mut Map, changes: &[Change]) {
     changes.iter().for_each(|change| set(document, &change.path, change.value.as_ref()));

@@ -7,12 +7,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::MAX_DEPTH;
-use crate::config::tree::letter_case::lower;
-use crate::config::tree::raw_value::{RawMap, RawValue};
+use crate::tree::letter_case::lower;
+use crate::tree::raw_value::{RawMap, RawValue};
 
 /// The keys that a path is read as, unless the leaf has a name: its parts. A path with an empty part or too many parts
 /// is one key.
-pub(crate) fn split_path(path: &str) -> impl Iterator<Item = &str> {
+pub fn split_path(path: &str) -> impl Iterator<Item = &str> {
     let is_one_key = path.split('.').enumerate().any(|(at, part)| part.is_empty() || at == MAX_DEPTH);
     let parts = if is_one_key { None } else { Some(path.split('.')) };
     parts.into_iter().flatten().chain(is_one_key.then_some(path))
@@ -25,7 +25,7 @@ pub(crate) fn split_path(path: &str) -> impl Iterator<Item = &str> {
 ///
 /// If a path has a value and also leaves below it, those become keys with dots. A null or an empty map at that path is
 /// dropped instead.
-pub(crate) fn unflatten(leaves: impl IntoIterator<Item = (String, Option<Vec<String>>, RawValue)>) -> RawMap {
+pub fn unflatten(leaves: impl IntoIterator<Item = (String, Option<Vec<String>>, RawValue)>) -> RawMap {
     let (mut root, mut names, mut unnamed) = (RawMap::default(), Names::default(), Vec::new());
     for (path, name, value) in leaves {
         match name {

@@ -1,8 +1,8 @@
 use proptest::prelude::*;
 
 use super::*;
-use crate::base::error::ErrorKind;
-use crate::config::tree::value::tests::any_document;
+use crate::tree::value::tests::any_document;
+use common::error::ErrorKind;
 
 /// Returns the document that is read from leaves.
 fn read(leaves: &Leaves) -> Map {
@@ -87,7 +87,7 @@ fn a_path_without_a_name_takes_its_map_keys_from_the_names_of_its_neighbours() {
         (path.to_owned(), Some(name), RawValue::from(&Value::from(1)))
     };
     let unnamed = |path: &str| (path.to_owned(), None, RawValue::from(&Value::from(2)));
-    let read = |leaves: Vec<_>| crate::config::Document::new(unflatten(leaves).to_plain_map()).to_json();
+    let read = |leaves: Vec<_>| crate::Document::new(unflatten(leaves).to_plain_map()).to_json();
     let app = named("labels.k8s.io/app", &["Labels", "k8s.io/app"]);
     assert_eq!(read(vec![unnamed("labels.k8s.io/b"), app.clone()]), r#"{"Labels":{"k8s.io/app":1,"k8s.io/b":2}}"#);
     assert_eq!(read(vec![unnamed("labels.zone"), app]), r#"{"Labels":{"k8s.io/app":1,"zone":2}}"#);
@@ -98,7 +98,7 @@ fn a_path_without_a_name_takes_its_map_keys_from_the_names_of_its_neighbours() {
 #[test]
 fn only_the_leaves_that_would_be_read_in_another_place_get_a_name() {
     let yaml = "{levels: {db: {engine: INFO}, db.pool: DEBUG}, sites: {example: {com: {port: 8443}}}}";
-    let document = crate::config::Document::from_yaml(yaml).unwrap();
+    let document = crate::Document::from_yaml(yaml).unwrap();
     let leaves = flatten("test", document.nested(), None).unwrap();
     let named: Vec<_> = leaves.iter().filter(|(_, leaf)| leaf.map_keys.is_some()).map(|(path, _)| path).collect();
     assert_eq!(named, ["levels.db.engine", "levels.db.pool"]);

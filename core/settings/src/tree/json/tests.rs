@@ -1,7 +1,7 @@
 use proptest::prelude::*;
 
 use super::*;
-use crate::config::tree::value::tests::any_document;
+use crate::tree::value::tests::any_document;
 
 proptest! {
     #[test]

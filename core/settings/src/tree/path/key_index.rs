@@ -4,9 +4,9 @@ use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
 
-use crate::config::tree::key_map::KeyMap;
-use crate::config::tree::letter_case::{Matching, normalize_name};
-use crate::config::tree::value::Value;
+use crate::tree::key_map::KeyMap;
+use crate::tree::letter_case::{Matching, normalize_name};
+use crate::tree::value::Value;
 
 /// The entries of one map by their key without case, `_` and `-`.
 type Spellings<'a, N> = BTreeMap<String, Vec<(&'a String, &'a N)>>;
@@ -20,7 +20,7 @@ impl<'a, N> KeyIndex<'a, N> {
         Self(RefCell::default())
     }
 
-    /// As [`resolve_key`](crate::config::tree::letter_case::resolve_key).
+    /// As [`resolve_key`](crate::tree::letter_case::resolve_key).
     pub(crate) fn resolve(&self, name: &str, map: &'a impl KeyMap<Value = N>) -> Option<(&'a String, &'a N)> {
         map.pair(name).or_else(|| self.spellings(name, map).next())
     }

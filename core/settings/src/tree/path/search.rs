@@ -7,15 +7,18 @@ use std::cmp::Reverse;
 
 use super::key_index::KeyIndex;
 use super::{Path, index};
-use crate::config::tree::key_map::KeyMap;
-use crate::config::tree::letter_case::{Matching, NameRule};
-use crate::config::tree::value::{Map, Value};
+use crate::tree::key_map::KeyMap;
+use crate::tree::letter_case::{Matching, NameRule};
+use crate::tree::value::{Map, Value};
 
 /// A value of a document, with or without its written form.
-pub(crate) trait Node: Sized {
+pub trait Node: Sized {
+    /// The type of its maps.
     type Map: KeyMap<Value = Self>;
 
+    /// None unless this is a map.
     fn entries(&self) -> Option<&Self::Map>;
+    /// None unless this is a list.
     fn items(&self) -> Option<&[Self]>;
 }
 
@@ -32,7 +35,7 @@ impl Node for Value {
 }
 
 /// The value that exactly these keys and indexes lead to.
-pub(crate) fn value_at<'a, N: Node>(root: &'a impl KeyMap<Value = N>, keys: &[impl AsRef<str>]) -> Option<&'a N> {
+pub fn value_at<'a, N: Node>(root: &'a impl KeyMap<Value = N>, keys: &[impl AsRef<str>]) -> Option<&'a N> {
     let (first, rest) = keys.split_first()?;
     rest.iter().try_fold(root.pair(first.as_ref())?.1, |value, key| match value.entries() {
         Some(entries) => Some(entries.pair(key.as_ref())?.1),
@@ -55,7 +58,7 @@ type Trail<'a, N> = (Vec<String>, &'a N, usize);
 impl Path {
     /// As [`Path::parse`]. But a text that names a value of `root` only if it is taken literally means that value, such
     /// as a key `a[0]` or `^a\.b$`. Keys of etcd, which watches report, have no escapes.
-    pub(crate) fn parse_for<N: Node>(text: &str, root: &impl KeyMap<Value = N>, matching: impl NameRule) -> Self {
+    pub fn parse_for<N: Node>(text: &str, root: &impl KeyMap<Value = N>, matching: impl NameRule) -> Self {
         let parsed = Self::parse(text);
         let is_missing = text.contains(['\\', '"', '[']) && parsed.find(root, matching).is_none();
         let literal = is_missing.then(|| Self::of(text.split('.')));
@@ -72,7 +75,7 @@ impl Path {
     }
 
     /// The value at this path, and the keys that it has in `root`.
-    pub(crate) fn find<'a, N: Node>(
+    pub fn find<'a, N: Node>(
         &self,
         root: &'a impl KeyMap<Value = N>,
         matching: impl NameRule,

@@ -1,7 +1,7 @@
 use proptest::prelude::*;
 
 use super::*;
-use crate::config::Document;
+use crate::Document;
 
 #[test]
 fn every_way_to_write_a_path_finds_its_value() {

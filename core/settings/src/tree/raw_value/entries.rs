@@ -10,8 +10,8 @@ use std::{fmt, slice, vec};
 use once_cell::race::OnceBox;
 
 use super::RawValue;
-use crate::config::tree::key_map::{KeyMap, Pair};
-use crate::config::tree::letter_case::{Matching, normalized};
+use crate::tree::key_map::{KeyMap, Pair};
+use crate::tree::letter_case::{Matching, normalized};
 
 /// Up to this many entries are in a vector. A `BTreeMap` takes 900 bytes even for one entry, but inserting into a long
 /// vector takes linear time.

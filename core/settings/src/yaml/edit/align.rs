@@ -1,7 +1,7 @@
 //! Matches the items of an old list with those of the new one, so that comments stay with their items.
 
-use crate::config::tree::list_items::{guess_origins, in_order};
-use crate::config::tree::raw_value::RawValue;
+use crate::tree::list_items::{guess_origins, in_order};
+use crate::tree::raw_value::RawValue;
 
 /// What happens to the items of a list, in their order.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

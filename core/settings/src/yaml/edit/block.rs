@@ -2,7 +2,7 @@
 
 use super::editor::{Editor, EntryEdit};
 use super::slots::Slot;
-use crate::config::tree::raw_value::Entries;
+use crate::tree::raw_value::Entries;
 
 impl Editor<'_> {
     /// Changes the entries or items of a block. `slots` are their positions in the text. Returns None if the block

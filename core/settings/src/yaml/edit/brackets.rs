@@ -4,10 +4,10 @@
 
 use super::editor::{Editor, EntryEdit};
 use super::slots::Slot;
-use crate::base::escape::escape_json;
-use crate::config::tree::raw_value::RawValue;
-use crate::config::yaml::read::{Node, skip_whitespace};
-use crate::config::yaml::write::{write_inline, write_key};
+use crate::tree::raw_value::RawValue;
+use crate::yaml::read::{Node, skip_whitespace};
+use crate::yaml::write::{write_inline, write_key};
+use common::escape::escape_json;
 
 impl Editor<'_> {
     pub(super) fn edit_in_brackets(

@@ -5,13 +5,13 @@ use std::ops::Range;
 
 use super::align::{self, Step};
 use super::slots::{Slot, slots};
-use crate::config::tree::path::Node as _;
-use crate::config::tree::raw_value::{Entries, RawValue};
-use crate::config::tree::value::Value;
-use crate::config::yaml::decode;
-use crate::config::yaml::layout::Layout;
-use crate::config::yaml::read::{Kind, MAX_BYTES, Node, Tree};
-use crate::config::yaml::write::write_inline;
+use crate::tree::path::Node as _;
+use crate::tree::raw_value::{Entries, RawValue};
+use crate::tree::value::Value;
+use crate::yaml::decode;
+use crate::yaml::layout::Layout;
+use crate::yaml::read::{Kind, MAX_BYTES, Node, Tree};
+use crate::yaml::write::write_inline;
 
 const NULL: &RawValue = &RawValue::Scalar { value: Value::Null, text: None };
 

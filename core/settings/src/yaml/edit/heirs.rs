@@ -5,8 +5,8 @@ use std::collections::BTreeSet;
 use super::EditError;
 use super::editor::Editor;
 use super::slots::Slot;
-use crate::config::tree::raw_value::Entries;
-use crate::config::yaml::read::{Kind, MAX_NODES, Node, Tree};
+use crate::tree::raw_value::Entries;
+use crate::yaml::read::{Kind, MAX_NODES, Node, Tree};
 
 /// What an edit does if a change would also reach values that are to stay.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

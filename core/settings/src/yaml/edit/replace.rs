@@ -4,8 +4,8 @@ use std::ops::Range;
 
 use super::editor::Editor;
 use super::slots::{Slot, is_block};
-use crate::config::tree::path::Node;
-use crate::config::tree::raw_value::RawValue;
+use crate::tree::path::Node;
+use crate::tree::raw_value::RawValue;
 
 const BLANK: [char; 2] = [' ', '\t'];
 

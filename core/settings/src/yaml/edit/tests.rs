@@ -1,12 +1,12 @@
 use proptest::prelude::*;
 
 use super::*;
-use crate::config::document::Document;
-use crate::config::tree::change;
-use crate::config::tree::value::Map;
-use crate::config::tree::value::tests::any_text;
-use crate::config::yaml::parse;
-use crate::config::yaml::write::write_inline;
+use crate::document::Document;
+use crate::tree::change;
+use crate::tree::value::Map;
+use crate::tree::value::tests::any_text;
+use crate::yaml::parse;
+use crate::yaml::write::write_inline;
 
 fn map(text: &str) -> Map {
     match parse(text) {

@@ -6,7 +6,7 @@
 
 pub(super) use crate::config::etcd::leaves::encode;
 use crate::config::etcd::leaves::{Leaf, Leaves, expand_within_limits};
-pub(super) use crate::config::report::digest;
+pub(super) use settings::report::digest;
 
 /// None if the bytes are not a copy.
 pub(super) fn decode(mut bytes: &[u8]) -> Option<Leaves> {

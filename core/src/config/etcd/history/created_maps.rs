@@ -3,12 +3,12 @@
 use super::copy;
 use super::log::Entry;
 use super::record::MAX_MESSAGE_BYTES;
-use crate::config::created_map::{CreatedMap, list_around};
 use crate::config::etcd::EtcdSource;
 use crate::config::etcd::leaves::{Leaves, StoredState};
-use crate::config::tree::letter_case::lower;
-use crate::config::tree::path::Path;
 use crate::protocol::kv_client::KvClient;
+use settings::created_map::{CreatedMap, list_around};
+use settings::tree::letter_case::lower;
+use settings::tree::path::Path;
 
 impl EtcdSource {
     /// The map of `stored` at `keys`, if `set`s below it have created it. `own` is what the caller remembers. It holds

@@ -1,9 +1,10 @@
 use proptest::prelude::*;
 
 use super::*;
-use crate::config::tree::value::Value;
-use crate::config::tree::value::tests::{any_text, any_value};
-use crate::config::yaml::write_inline;
+use crate::config::arbitrary::{any_text, any_value};
+use settings::document::Document;
+use settings::tree::value::Value;
+use settings::yaml::write_inline;
 
 proptest! {
     /// A name is the list of map keys that lead to a value, in their original letter case.
@@ -35,5 +36,5 @@ fn other_comments_and_strings_are_not_names() {
     ] {
         assert_eq!(keys_in_comment("a.b", text), None, "{text}");
     }
-    assert_eq!(yaml::parse(r#"web # ["A","b"]"#), Ok(Value::from("web")));
+    assert_eq!(Document::from_yaml(r#"a: web # ["A","b"]"#).unwrap().get("a"), Some(&Value::from("web")));
 }

@@ -3,11 +3,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use proptest::prelude::*;
 
 use super::*;
-use crate::config::tree::value::tests::any_value;
-use crate::config::tree::value::{Map, Value};
-use crate::config::yaml::write_inline;
+use crate::config::arbitrary::any_value;
 use crate::protocol::kv_client::KeyValue;
 use crate::transport::wire::{self, CompareResult, CompareTarget, CompareValue, Operation, TxnRequest};
+use settings::tree::value::{Map, Value};
+use settings::yaml::write_inline;
 
 const PREFIX: &str = "/p/config/c/";
 

@@ -1,11 +1,11 @@
 //! Lets the order of the layers decide between two names of one field, for a type of another language. No I/O.
 
-use crate::config::document::Document;
-use crate::config::manager::engine::candidate::Candidate;
-use crate::config::manager::merge::merge_into;
-use crate::config::manager::mistakes::origins::merged_with_layers;
-use crate::config::tree::path::value_at;
-use crate::config::tree::raw_value::{RawMap, RawValue};
+use crate::document::Document;
+use crate::manager::engine::candidate::Candidate;
+use crate::manager::merge::merge_into;
+use crate::manager::mistakes::origins::merged_with_layers;
+use crate::tree::path::value_at;
+use crate::tree::raw_value::{RawMap, RawValue};
 
 impl<V> Candidate<V> {
     /// Merges the values that different layers have set under different names of one field. `merged` is the candidate's

@@ -1,7 +1,7 @@
 use super::*;
-use crate::config::manager::merge::tests::map;
-use crate::config::tree::letter_case::NAMES_READ;
-use crate::config::tree::value::Map;
+use crate::manager::merge::tests::map;
+use crate::tree::letter_case::NAMES_READ;
+use crate::tree::value::Map;
 
 const DEFAULTS: &str = "{server: {port: 1, log-level: info, tls: false}, ratio: 0.5, hosts: [a], labels: {}, \
                         maxConnections: 1, note: null, big: 18446744073709551615}";
@@ -136,7 +136,7 @@ fn the_refusal_of_a_string_for_a_plain_duration_names_the_cure_with_and_without_
         timeout: std::time::Duration,
         range: std::ops::Range<u8>,
     }
-    let fields = Field::of_defaults(crate::config::Document::from_serialize(&Settings::default()).unwrap().nested());
+    let fields = Field::of_defaults(crate::Document::from_serialize(&Settings::default()).unwrap().nested());
     for (variable, has_advice) in [("APP_TIMEOUT", true), ("APP_RANGE", false)] {
         let with_defaults = super::read("app", &fields, &|name| (name == variable).then(|| "30s".into())).map(drop);
         let without = super::super::variables::read::<Settings>("app", vec![(variable.into(), "30s".into())]).map(drop);

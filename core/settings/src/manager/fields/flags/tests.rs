@@ -1,5 +1,5 @@
 use super::*;
-use crate::config::Document;
+use crate::Document;
 
 fn flags(options: &FlagOptions) -> Result<Vec<Flag>> {
     let json = r#"{"debug": false, "hosts": ["a"], "server": {"maxConns": 5, "name": "x"}, "pin": "1234",

@@ -1,5 +1,5 @@
 use super::*;
-use crate::config::Document;
+use crate::Document;
 
 const DEFAULTS: &str = "{port: 80, ratio: 0.5, name: a, debug: false, any: null, tls: {cert: a}, hosts: [{zip: a}], \
                         ports: [80], rules: [{equals: 404, open: true, or: [{open: true}]}]}";

@@ -1,5 +1,5 @@
 use super::*;
-use crate::base::error::ErrorKind;
+use common::error::ErrorKind;
 
 #[test]
 fn the_last_problem_is_reported_until_all_are_solved() {

@@ -1,5 +1,5 @@
 use super::*;
-use crate::config::manager::merge::tests::map;
+use crate::manager::merge::tests::map;
 
 const KEEP_IF_DELETED: bool = true;
 

@@ -12,11 +12,11 @@
 use std::sync::Arc;
 
 use super::{Conversion, map_in_layer};
-use crate::config::de::{Asked, Cause, Mismatch, Visit};
-use crate::config::manager::merge::merge;
-use crate::config::tree::letter_case::resolve_key;
-use crate::config::tree::path::Node;
-use crate::config::tree::raw_value::{Entries, RawMap, RawValue};
+use crate::de::{Asked, Cause, Mismatch, Visit};
+use crate::manager::merge::merge;
+use crate::tree::letter_case::resolve_key;
+use crate::tree::path::Node;
+use crate::tree::raw_value::{Entries, RawMap, RawValue};
 
 /// A map with more entries is taken for data, not for a structure.
 const MAX_FIELDS: usize = 1000;

@@ -4,11 +4,11 @@
 //! refuses that, it gets the next form.
 
 use super::Conversion;
-use crate::config::de::{Cause, Mismatch, Visit};
-use crate::config::manager::fields::Kind;
-use crate::config::tree::json;
-use crate::config::tree::raw_value::{RawMap, RawValue};
-use crate::config::tree::value::Value;
+use crate::de::{Cause, Mismatch, Visit};
+use crate::manager::fields::Kind;
+use crate::tree::json;
+use crate::tree::raw_value::{RawMap, RawValue};
+use crate::tree::value::Value;
 
 /// The forms of one value.
 pub(super) struct Forms {

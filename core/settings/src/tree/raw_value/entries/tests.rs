@@ -1,7 +1,7 @@
 use proptest::prelude::*;
 
 use super::*;
-use crate::config::tree::value::Value;
+use crate::tree::value::Value;
 
 fn number(number: usize) -> RawValue {
     (&Value::from(number as u64)).into()

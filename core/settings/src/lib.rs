@@ -1,0 +1,80 @@
+//! The settings of `gocore-etcd-core`: documents, their files, and the manager that merges them into a program's
+//! settings. Programs depend on that crate, which re-exports the items below as `gocore_etcd_core::config` and adds the
+//! source in etcd. The modules of this crate are internal, and can change in any release.
+//!
+//! Nothing here knows etcd's protocol. Start with [`Source`], which loads and saves a [`Document`], and then follow a
+//! change as below.
+//!
+//! # Layout
+//! - `tree`: values, their names and paths; `document`, `lookup`: a whole tree, as programs see it
+//! - `yaml`: text to values and back; `de`, `ser`, `duration`: values to Rust types and back
+//! - `source`: the trait; `watched`: what differs between two documents of a watch
+//! - `file`: the source in a YAML, JSON or TOML file, or in a directory of secrets; `custom`: one in C, C++ or Python
+//! - `edit`, `patch`, `created_map`: what a write changes in a stored document
+//! - `report`: what a manager tells its store about a document
+//! - `manager`: merges, validates, watches and writes
+//!
+//! The *base* is the source that a manager writes to, and *overlays* are further sources on top of it. A *layer* is one
+//! input of the merge: the defaults, a source, the environment, flags or overrides. The result of a merge is a
+//! *candidate* until the program accepts it. Then it is the *active* configuration.
+//!
+//! # How a changed file reaches a handler
+//! 1. The system reports a change in the file's directory (`file/notifications.rs`). `file/file_watch.rs` waits until
+//!    the writer has finished, reads the file on another thread, and returns the new document if it differs.
+//!
+//! The rest is the same for every source, and is below `manager/`. The task that `TypedEngine::start_watch`
+//! (`typed/typed_engine.rs`) has spawned runs it. C and Python use the same `Engine`, and do steps 4 and 5 and call the
+//! handlers in their own code.
+//!
+//! 2. `Watch::next` (`engine/sources_watch.rs`) waits for all sources, and gives the document to `Layers`
+//!    (`layers.rs`), which keeps the last one of each.
+//! 3. `Candidate::read` (`engine/candidate.rs`) merges the layers (`merge.rs`). The candidate has a generation, so a
+//!    slow read cannot replace a newer one.
+//! 4. `typed/typed_value.rs` gives the merged document to the program's type, through our deserializer (`../de.rs`).
+//!    That records what the type reads (`../de/trace.rs`), and masks values in its errors (`../de/mismatch.rs`). If an
+//!    error comes from the merge, as with an alias in another layer, `typed/conversion.rs` corrects the document and
+//!    tries again.
+//! 5. The validator runs. After a refusal, `Candidate::refuse` keeps the reason for `last_error`, and the active
+//!    configuration stays. At the start, `engine/last_accepted.rs` may offer an earlier one from the cache.
+//! 6. `Candidate::accept` makes it the active configuration (`engine/shared_state.rs`), which `get` returns without a
+//!    lock.
+//! 7. `engine/changes.rs` compares it with the one before: in Rust, what the type has read (`fields/reading.rs`). If
+//!    they differ, `TypedEngine::call_handlers` runs the handlers. Then `engine/reporting.rs` reports the result.
+//!
+//! # Reads and writes
+//! A read (`Engine::read`) takes the place of steps 1 and 2. `engine/loading.rs` reads the environment variables, whose
+//! names come from the defaults (`fields/environment.rs`) or from serde (`fields/variables.rs`). Then it loads all
+//! sources at once, and fails if a required one has never answered. `layers/source_state.rs` ignores a load that a
+//! newer document has overtaken.
+//!
+//! A write (`engine/steps.rs`) adds its patch (`write/`) before step 3, and saves it in step 6 (`engine/saving.rs`).
+
+#![forbid(unsafe_code)]
+#![cfg_attr(not(test), deny(clippy::disallowed_methods, clippy::disallowed_types))]
+
+#[macro_use]
+mod log;
+
+pub mod created_map;
+pub mod custom;
+mod de;
+pub mod document;
+pub mod duration;
+pub mod edit;
+pub mod file;
+pub mod fuzz;
+pub mod lookup;
+pub mod manager;
+pub mod patch;
+pub mod report;
+mod ser;
+pub mod source;
+pub mod tree;
+pub mod watched;
+pub mod yaml;
+
+pub use document::Document;
+pub use file::{FileFormat, FileSource};
+pub use manager::{Arguments, FlagOptions, Manager, ManagerChanges, Ready, Unread, changed};
+pub use source::{ConfigChange, Source, SourceWatch};
+pub use tree::value::{Map, Value};
