@@ -1,6 +1,6 @@
 #!/bin/sh
 # Registers ./billing, and hides it while the configuration billing-drained lists its id.
-# See "Draining an instance" in docs/recipes.md. Run it in a writable directory.
+# See "Draining an instance" in docs/reference/recipes.md. Run it in a writable directory.
 
 export ID=billing-1
 

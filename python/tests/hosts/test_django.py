@@ -1,4 +1,4 @@
-"""Runs the Django recipe of docs/recipes.md in a new project, under three servers."""
+"""Runs the Django recipe of docs/reference/recipes.md in a new project, under three servers."""
 
 import os
 import signal
@@ -15,7 +15,7 @@ def project(host):
     host.run_python("-m", "django", "startproject", "shop", ".")
     with (host.folder / "shop/settings.py").open("a") as settings:
         settings.write("INSTALLED_APPS = ['shop']\nMIDDLEWARE = []\n")
-    for block in doc_code_blocks("recipes.md", "Django"):
+    for block in doc_code_blocks("reference/recipes.md", "Django"):
         host.write(block.partition("\n")[0].removeprefix("# "), block)
 
 

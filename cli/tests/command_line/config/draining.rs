@@ -1,4 +1,4 @@
-//! The recipe "Draining an instance" of docs/recipes.md.
+//! The recipe "Draining an instance" of docs/reference/recipes.md.
 
 use std::path::Path;
 use std::process::Command;
@@ -14,7 +14,11 @@ use tokio::time::sleep;
 const SCRIPT: &str = include_str!("../../../../examples/shell/drain.sh");
 
 fn block(language: &'static str, words: &str) -> String {
-    blocks_of("docs/recipes.md", language).into_iter().find(|block| block.code.contains(words)).expect(words).code
+    blocks_of("docs/reference/recipes.md", language)
+        .into_iter()
+        .find(|block| block.code.contains(words))
+        .expect(words)
+        .code
 }
 
 fn start_in_new_folder(endpoint: &str, interpreter: &Path, code: &str) -> (Agent, tempfile::TempDir) {
