@@ -47,8 +47,8 @@ impl Client {
     /// [`ClientConfig::metric_label`](crate::ClientConfig::metric_label) adds constant labels.
     ///
     /// See "Metrics" in `docs/monitoring.md`.
-    /// `docs/troubleshooting.md` in the repository lists the few failed requests that a healthy client causes in etcd's
-    /// own metrics and log.
+    /// `docs/reference/rare-problems.md` lists the few failed requests that a healthy client causes in etcd's own
+    /// metrics and log.
     pub fn metrics(&self) -> String {
         self.monitor().metrics().prometheus_text(&self.status(), &self.monitor().missing())
     }

@@ -1,6 +1,6 @@
-"""The library really produces each message that docs/troubleshooting.md quotes.
+"""The library really produces each message that docs/troubleshooting.md and docs/reference/rare-problems.md quote.
 
-Each entry of the page has one test, which is named after its heading.
+Each entry of these pages has one test, which is named after its heading.
 """
 
 import asyncio
@@ -19,7 +19,7 @@ from gocore_etcd.testing import Etcd
 from gocore_etcd.testing._member import Member, find_etcd
 from support.helpers import enable_auth, post, reserved_port
 
-PAGE = Path(__file__).parents[3] / "docs" / "troubleshooting.md"
+PAGES = [Path(__file__).parents[3] / "docs" / page for page in ("troubleshooting.md", "reference/rare-problems.md")]
 SHORT_TIMEOUT = 0.2
 """The timeout of a call that can never succeed, in seconds."""
 
@@ -32,9 +32,9 @@ class Billing:
 
 
 def quotes_by_test():
-    """Return the lines of the page's code blocks, by the name of the test that must produce them."""
+    """Return the lines of the pages' code blocks, by the name of the test that must produce them."""
     quotes, name, is_in_block = {}, None, False
-    for line in PAGE.read_text(encoding="utf-8").splitlines():
+    for line in "".join(page.read_text(encoding="utf-8") for page in PAGES).splitlines():
         if line.lstrip().startswith("```"):
             is_in_block = not is_in_block
         elif is_in_block and line:
