@@ -38,10 +38,20 @@ pub struct Excerpt {
 /// # Panics
 /// If the documents cannot be listed.
 pub fn all() -> Vec<PathBuf> {
-    let pages = fs::read_dir(workspace().join("docs")).expect("the folder of the documents");
-    let mut pages: Vec<_> = pages.map(|page| PathBuf::from("docs").join(page.expect("an entry").file_name())).collect();
+    let readmes = [PathBuf::from("README.md"), PathBuf::from("python/README.md")];
+    readmes.into_iter().chain(pages_in("docs")).chain(pages_in("docs/reference")).collect()
+}
+
+/// The pages directly in a folder of the manual, as sorted paths below the workspace.
+///
+/// # Panics
+/// If the folder cannot be listed.
+pub fn pages_in(folder: &str) -> Vec<PathBuf> {
+    let entries = fs::read_dir(workspace().join(folder)).unwrap_or_else(|error| panic!("{folder}: {error}"));
+    let paths = entries.map(|entry| PathBuf::from(folder).join(entry.expect("an entry").file_name()));
+    let mut pages: Vec<_> = paths.filter(|path| path.extension().is_some_and(|extension| extension == "md")).collect();
     pages.sort();
-    [PathBuf::from("README.md"), PathBuf::from("python/README.md")].into_iter().chain(pages).collect()
+    pages
 }
 
 /// All code blocks in this language, without excerpts.

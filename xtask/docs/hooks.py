@@ -31,6 +31,8 @@ has a search of its own. Start at <a href="gocore_etcd_core/struct.Client.html">
 """
 # The scripts that the theme would otherwise load from another host.
 MERMAID, SEARCH_WORKER = "mermaid.js", "iframe-worker.js"
+# These also describe behaviour that is gone, so a search ranks them low.
+RELEASE_NOTES = (f"{links.COPIES}CHANGELOG.md", "reference/upgrading.md")
 
 _references: list[Reference] = []
 
@@ -77,11 +79,14 @@ def on_files(files: Files, config: MkDocsConfig) -> None:
 def on_page_content(html: str, page: Page, **_: object) -> str:
     """Link the names and citations in the reference. In the results of a search, the manual comes first."""
     uri = page.file.src_uri
-    if uri.startswith(links.COPIES) and uri != f"{links.COPIES}CHANGELOG.md":
-        page.meta["search"] = {"exclude": True}
-    elif uri.startswith(("reference/", links.COPIES)):
+    # The manual has pages in reference/ too, beside the folders of the generated ones.
+    is_generated = any(uri.startswith(reference.uri("")) for reference in _references)
+    if is_generated or uri in RELEASE_NOTES:
         page.meta["search"] = {"boost": 0.1 if "/aio" in uri else 0.2}
-    return links.link_citations(links.link_names(github.anchor_tabs(html), uri, _references), uri)
+    elif uri.startswith(links.COPIES):
+        page.meta["search"] = {"exclude": True}
+    html = links.link_names(github.anchor_tabs(html), uri, _references)
+    return links.link_citations(html, uri) if is_generated else html
 
 
 def on_post_page(output: str, page: Page, config: MkDocsConfig) -> str:

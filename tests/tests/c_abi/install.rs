@@ -15,7 +15,7 @@ use gocore_etcd_release::platform::host;
 use gocore_etcd_tests::c::{compile_if_changed, soname};
 use gocore_etcd_tests::needs::Need;
 use gocore_etcd_tests::skip::skips_long_test_outside_ci;
-use gocore_etcd_tests::{Server, needs, skip_or_fail_in_ci};
+use gocore_etcd_tests::{Server, documents, needs, skip_or_fail_in_ci};
 
 use crate::fixtures::{
     compiler, program_path, programs_dir, root, run, run_successfully, run_under_memcheck, write_source,
@@ -197,17 +197,19 @@ fn the_pages_that_the_header_cites_are_installed_with_the_examples_that_they_lin
         return;
     }
     let prefix = Installation::new().prefix();
-    let documents = prefix.join("share/doc/gocore_etcd");
+    let installed = prefix.join("share/doc/gocore_etcd");
     let header = fs::read_to_string(prefix.join("include/gocore_etcd.h")).expect("the header");
     let cited: Vec<_> = header.split(" docs/").skip(1).filter_map(|rest| Some(rest.split_once(".md")?.0)).collect();
     assert!(!cited.is_empty());
     for page in cited {
-        assert!(documents.join(format!("docs/{page}.md")).is_file(), "{page}");
+        assert!(installed.join(format!("docs/{page}.md")).is_file(), "{page}");
     }
-    for page in fs::read_dir(documents.join("docs")).expect("the pages") {
-        let text = fs::read_to_string(page.expect("a page").path()).expect("text");
-        for link in text.split("](../examples/").skip(1).filter_map(|rest| rest.split([')', '#']).next()) {
-            assert!(documents.join("examples").join(link).exists(), "{link}");
+    for (folder, link_start) in [("docs", "](../examples/"), ("docs/reference", "](../../examples/")] {
+        for page in documents::pages_in(folder) {
+            let text = fs::read_to_string(installed.join(page)).expect("the installed page");
+            for link in text.split(link_start).skip(1).filter_map(|rest| rest.split([')', '#']).next()) {
+                assert!(installed.join("examples").join(link).exists(), "{link}");
+            }
         }
     }
 }

@@ -1,5 +1,5 @@
-//! The links in the documents and the citations in the references are valid, and no page is missing in the README, the
-//! doctests or the list of errors.
+//! The links in the documents and the citations in the references are valid, and nothing is missing in the lists of
+//! pages, the doctests or the list of errors.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -142,13 +142,29 @@ fn each_c_name_in_the_comments_of_cplusplus_exists() {
 }
 
 #[test]
-fn the_readme_names_every_page_and_the_doctests_include_all_that_have_rust() {
-    let (readme, doctests) = (prose(Path::new("README.md")), prose(Path::new("core/src/lib.rs")));
+fn the_readme_names_every_page_of_the_guide() {
+    let readme = prose(Path::new("README.md"));
+    for page in documents::pages_in("docs") {
+        let name = page.to_str().expect("text");
+        assert!(readme.contains(name), "README.md does not name {name}");
+    }
+}
+
+#[test]
+fn the_first_page_of_the_reference_links_to_all_its_others() {
+    let index = Path::new("docs/reference/index.md");
+    let text = prose(index);
+    for page in documents::pages_in("docs/reference").iter().filter(|page| page.as_path() != index) {
+        let name = page.file_name().and_then(|name| name.to_str()).expect("a name");
+        assert!(text.contains(&format!("]({name})")), "{} does not link to {name}", index.display());
+    }
+}
+
+#[test]
+fn the_doctests_include_all_pages_that_have_rust() {
+    let doctests = prose(Path::new("core/src/lib.rs"));
     for page in documents::all() {
         let name = page.to_str().expect("text");
-        if name.starts_with("docs/") {
-            assert!(readme.contains(name), "README.md does not name {name}");
-        }
         // `--all` runs ignored tests, so a block with `ignore` must not be a doctest. It has a test of its own.
         let blocks = documents::blocks_of(name, "rust").len();
         let ignored = fs::read_to_string(root().join(name)).expect("the page").matches("```rust,ignore").count();

@@ -21,7 +21,7 @@ from .reference import Reference
 COPIES = "repository/"
 _LINK = re.compile(r"\[((?:[^\[\]`]|`[^`]*`)+)\]\((?![a-z]+:|#)([^)\s#]+)(#[^)\s]*)?\)")
 _HEADING_OR_NAME = re.compile(r'<h\d id="([^"]+)"|<code class="ref">([^<]+)</code>')
-_CITATION = re.compile(r'"([^"<>]+)"\s+in\s+(?:<code>)?docs/([\w-]+)\.md(?:</code>)?')
+_CITATION = re.compile(r'"([^"<>]+)"\s+in\s+(?:<code>)?docs/([\w/-]+)\.md(?:</code>)?')
 
 
 class Linker:
@@ -109,14 +109,14 @@ def link_names(content: str, uri: str, references: list[Reference]) -> str:
 
 
 def link_citations(content: str, uri: str) -> str:
-    """Link each `"Heading" in docs/page.md` in the HTML of a page of the reference to that section of the manual."""
+    """Link each `"Heading" in docs/page.md` in the HTML of a generated page to that section of the manual."""
 
     def replace(found: re.Match[str]) -> str:
         heading = " ".join(found[1].split())
         page = posixpath.relpath(f"{found[2]}.html", posixpath.dirname(uri))
         return f'<a href="{page}#{anchor_of(heading)}">{heading}</a>'
 
-    return _CITATION.sub(replace, content) if uri.startswith("reference/") else content
+    return _CITATION.sub(replace, content)
 
 
 def broken(site: Path, skipped: str) -> list[str]:

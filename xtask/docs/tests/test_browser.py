@@ -84,7 +84,8 @@ def test_the_chosen_language_is_remembered_on_other_pages(page):
 
 
 def test_every_diagram_is_drawn(page):
-    counts = {path: path.read_text().count('<pre class="mermaid">') for path in SITE.glob("*.html")}
+    pages = [*SITE.glob("*.html"), *SITE.glob("reference/*.html")]
+    counts = {path: path.read_text().count('<pre class="mermaid">') for path in pages}
     assert any(counts.values())
     for path in filter(counts.get, counts):
         page.goto(path.as_uri())

@@ -139,9 +139,13 @@ def test_links_into_the_repository_lead_to_the_reference_or_to_a_copy(write, tmp
             links.Linker(tmp_path, references).pages(["docs/page.md"])
 
 
-def test_a_heading_that_the_reference_cites_is_a_link():
-    link = '<p>See <a href="../../errors.html#one-owner-at-a-time">One owner at a time</a>.</p>'
-    for page in ["docs/reference/errors.md", "<code>docs/reference/errors.md</code>"]:
+@pytest.mark.parametrize(
+    ("path", "address"),
+    [("docs/guarantees.md", "../../guarantees.html"), ("docs/reference/errors.md", "../errors.html")],
+)
+def test_a_heading_that_the_reference_cites_is_a_link(path, address):
+    link = f'<p>See <a href="{address}#one-owner-at-a-time">One owner at a time</a>.</p>'
+    for page in [path, f"<code>{path}</code>"]:
         assert links.link_citations(f'<p>See "One owner\nat a time" in {page}.</p>', "reference/c/lock.md") == link
 
 
