@@ -10,6 +10,31 @@
 //!
 //! If several threads wait at once, the driver thread keeps running the runtime. Otherwise each response would have to
 //! wait until the runtime changes threads.
+//!
+//! # What it saves
+//! With two thread switches for each request, a `get` from C took 0.22 ms instead of 0.20 ms, and one from C++ took
+//! 94 µs of the client's CPU instead of 71 µs. These are medians of three runs of version 0.15.0, with a local etcd, on
+//! the machine that `docs/reference/performance.md` describes. To repeat that, set `MIN_SOLO_WAITS` to `u32::MAX` in a
+//! copy, and pass its library with `--library FILE` to `cargo xtask bench --go --rows c_get` and to
+//! `cargo xtask bench --cpp-peer PREFIX --rows get`.
+//!
+//! # Consequences
+//! - After a call, no thread runs the runtime until the driver thread notices that, at most 4 ms later. So events and
+//!   timers may be late by that time. New work from C or Python wakes the driver thread at once; freeing and cancelling
+//!   do not.
+//! - The library's tasks run on the application's thread. So the thread needs enough stack (`stack.rs`),
+//!   `pthread_cancel` takes effect only after the call (`bridge/panic_guard.rs`), writing to a closed connection must
+//!   not raise SIGPIPE (`transport/http2/socket.rs`), and the application must not leave the call with `longjmp`.
+//! - None of the application's code runs inside the runtime, not even a signal handler, which could stop all renewals.
+//!   So the thread blocks its signals meanwhile, which takes two system calls, and returns the runtime to the driver
+//!   thread after about 10 ms. Other C functions block signals while they may hold a lock that the runtime needs
+//!   (`ffi/src/common/entry_point.rs`).
+//! - In Python on Linux, only the main thread blocks its signals for a call (`bridge/signal_mask.rs`). Another thread
+//!   that unblocked them could take a signal that is on its way to the main thread, which would sleep on. Python's own
+//!   handlers never run on other threads, but one that C code has installed can run inside the runtime there, if the
+//!   main thread blocks its signal.
+//! - If the thread has a low priority, all tasks are slow while it runs them. If a lease is then not renewed in time,
+//!   its loss is still noticed in time.
 
 use std::future::poll_fn;
 use std::sync::atomic::{AtomicUsize, Ordering};
