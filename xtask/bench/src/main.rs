@@ -13,7 +13,7 @@
 //! - [`worker`], [`build`]: the processes that run these operations
 //! - [`go`]: the comparison with the Go package go-core/etcd, for `--go`
 //! - [`cpp`], [`cpp_peer`]: the comparison with etcd-cpp-apiv3, for `--cpp-peer`
-//! - [`rows`], [`table`]: the operations of these two comparisons, and their table for `xtask/bench/results.md`
+//! - [`rows`], [`table`]: the operations of these two comparisons, and their table
 //! - [`process`]: the processor time and memory of a process
 //! - [`failures`]: what this library and others do when something fails, for `--failures`
 //! - [`report`]: the tables with their targets, and the JSON output

@@ -99,7 +99,7 @@ pub(crate) struct TurnOptions {
     /// With --go or --cpp-peer: only these rows
     #[arg(long, value_delimiter = ',', value_parser = clap::builder::PossibleValuesParser::new(row_names()))]
     pub(crate) rows: Vec<String>,
-    /// With --go or --cpp-peer: print the table of xtask/bench/results.md
+    /// With --go or --cpp-peer: print the table in Markdown, for the documents
     #[arg(long)]
     pub(crate) markdown: bool,
 }

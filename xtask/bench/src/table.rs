@@ -13,7 +13,7 @@ use crate::options::{GoOptions, TurnOptions};
 /// The width of the first column in a terminal.
 const NAME_WIDTH: usize = 44;
 
-/// Formats the results for a terminal, with our targets, or for `xtask/bench/results.md`.
+/// Formats the results for a terminal, with our targets, or in Markdown for the documents.
 pub(crate) struct Table {
     environment: String,
     /// What the columns call the other library.
