@@ -38,9 +38,9 @@ fn typed(clone: &Path, line: &str) -> Command {
     shell
 }
 
-/// Saves the README's program in this language. Only the port differs: another etcd may listen on 2379.
-fn save_program(file: &Path, language: &str, address: &str) {
-    let code = &documents::blocks_of("README.md", language)[0].code;
+/// Saves the README's Python program. Only the port differs: another etcd may listen on 2379.
+fn save_program(file: &Path, address: &str) {
+    let code = &documents::blocks_of("README.md", "python")[0].code;
     assert!(code.contains("127.0.0.1:2379"), "{code}");
     fs::write(file, code.replace("127.0.0.1:2379", address)).expect("written");
 }
@@ -67,16 +67,14 @@ async fn run_first_programs(clone: &Path) -> String {
     let (port, _reservation) = free_port();
     let (_etcd, address) = start(logged(&format!("{} --port {port}", step("cargo xtask etcd")))).await;
     assert_eq!(address, format!("127.0.0.1:{port}"));
-    save_program(&clone.join("first.py"), "python", &address);
+    save_program(&clone.join("first.py"), &address);
     assert_eq!(run("cargo xtask python").lines().next(), Some("Settings(workers=4)"));
 
-    save_program(&clone.join("watch.c"), "c", &address);
     run("cargo xtask install --profile dev");
     run("cc ");
-    let (mut watch, settings) = start(logged(&step("./watch"))).await;
-    assert_eq!(settings, r#"{"workers":8}"#);
-    // Waiting closes its input.
-    assert!(watch.wait().await.expect("it ran").success());
+    let (mut first, discovered) = start(logged(&format!("{} {address}", step("./first")))).await;
+    assert_eq!(discovered, "10.0.0.5:8080");
+    assert!(first.wait().await.expect("it ran").success());
     messages()
 }
 
