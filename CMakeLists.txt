@@ -5,7 +5,8 @@
 #   FetchContent_MakeAvailable(gocore_etcd)
 #   target_link_libraries(program PRIVATE gocore_etcd::gocore_etcd)         or gocore_etcd::static
 #
-# At build time, `cargo xtask install` installs the library into CMake's build folder. docs/c-and-cpp.md has more.
+# At build time, `cargo xtask install` installs the library into CMake's build folder.
+# docs/reference/c-building.md has more.
 cmake_minimum_required(VERSION 3.16...3.31)
 
 if(TARGET gocore_etcd::gocore_etcd)

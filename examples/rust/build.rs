@@ -1,13 +1,15 @@
-//! Writes the Rust programs of docs/rust.md and docs/lifecycle.md to a file that guide.rs includes.
+//! Writes the Rust programs of the manual that need other crates to a file that guide.rs includes.
 
 use std::path::PathBuf;
 use std::{env, fs};
+
+const PAGES: [&str; 3] = ["../../docs/rust.md", "../../docs/reference/rust-programs.md", "../../docs/lifecycle.md"];
 
 /// The program of this section needs aws-lc-rs, which the workspace does not build.
 const TESTED_ELSEWHERE: &str = "crypto_providers";
 
 fn main() {
-    let pages = ["../../docs/rust.md", "../../docs/lifecycle.md"].map(|page| {
+    let pages = PAGES.map(|page| {
         println!("cargo::rerun-if-changed={page}");
         fs::read_to_string(page).expect("the page")
     });

@@ -16,7 +16,7 @@ const CHANGED: [&str; 12] = [
     "README.md",
     "core/README.md",
     "python/README.md",
-    "docs/c-and-cpp.md",
+    "docs/reference/c-building.md",
     "docs/installing.md",
     "docs/rust.md",
 ];

@@ -141,7 +141,7 @@ fn each_call_that_waits_has_an_async_form_or_the_manual_says_what_replaces_it() 
     let waiting = header.functions.iter().filter(waits).map(|function| function.name.clone());
     let without_form: BTreeSet<_> = waiting.filter(|name| !header.has_function(&format!("{name}_async"))).collect();
 
-    let page = std::fs::read_to_string(root().join("docs/c-and-cpp.md")).expect("the page");
+    let page = std::fs::read_to_string(root().join("docs/reference/c-rules.md")).expect("the page");
     let table = page.split_once("| blocking call | in an event loop |\n|---|---|\n").expect("the table").1;
     let names = |cell: &str| -> Vec<_> {
         cell.split('`').filter_map(|code| code.strip_prefix('…')).map(|name| format!("gocore_etcd{name}")).collect()

@@ -1,5 +1,5 @@
-//! Renames and retypes a setting by the steps of docs/configuration.md, while two versions of programs with serde, pydantic
-//! and C++ run. The old version has `timeout_ms`, a number, and the new one `timeout`, a duration.
+//! Renames and retypes a setting by the steps of docs/reference/rollout-rules.md, while two versions of programs with
+//! serde, pydantic and C++ run. The old version has `timeout_ms`, a number, and the new one `timeout`, a duration.
 
 use std::process::Command;
 use std::time::Duration;
@@ -91,7 +91,7 @@ impl<T: Settings> Version<T> {
 
 /// Runs the manual's command that begins like this, and returns its warnings.
 async fn run_documented(shell: &Shell, start: &str) -> String {
-    let code: String = blocks_of("docs/configuration.md", "sh").into_iter().map(|block| block.code).collect();
+    let code: String = blocks_of("docs/reference/rollout-rules.md", "sh").into_iter().map(|block| block.code).collect();
     let mut commands = code.lines().filter_map(|line| line.strip_prefix("gocore-etcd config ")?.split('#').next());
     let words: Vec<_> =
         commands.find(|it| it.starts_with(start)).expect("the page has it").split_whitespace().collect();

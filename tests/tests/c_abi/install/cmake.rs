@@ -23,7 +23,7 @@ struct Project(TempDir);
 impl Project {
     /// `before` stands before the manual's lines, and these fetch the last commit of this repository.
     fn new(before: &str) -> Self {
-        let blocks = documents::blocks_of("docs/c-and-cpp.md", "cmake");
+        let blocks = documents::blocks_of("docs/reference/c-building.md", "cmake");
         let lines = blocks.into_iter().find(|block| block.code.contains("GIT_REPOSITORY")).expect("a block").code;
         let lines = lines.replace("https://…/gocore_etcd", &format!("\"file://{}\"", root().display()));
         let lines = lines.replace("GIT_TAG main", "GIT_TAG HEAD");

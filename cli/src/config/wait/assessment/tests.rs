@@ -1,4 +1,4 @@
-//! The rows of the table "Waiting for the programs" in docs/rollout.md, in their order.
+//! The rows of the table "Outcomes" in docs/reference/rollout-rules.md, in their order.
 //!
 //! Two rows are decided when the change is undone, so `cli/tests/command_line/config/wait.rs` tests them:
 //! - anybody has saved since: `nothing_is_rolled_back_if_somebody_else_has_saved_since`

@@ -142,7 +142,7 @@ impl<T: DeserializeOwned + Send + Sync + 'static, State> Manager<T, State> {
     /// is no field.
     ///
     /// Of a program's command-line options, pass only those that the user has given. An absent one would replace the
-    /// stored value by null, `false` or an empty list. `docs/rust.md` shows how to do that with clap.
+    /// stored value by null, `false` or an empty list. For clap, see `docs/reference/rust-programs.md`.
     pub fn overrides(self, overrides: Document) -> Self {
         self.set_up(|setup| setup.overrides = overrides)
     }
