@@ -10,15 +10,50 @@ validation:
   unrecognized_links: warn
 
 nav:
-  - Manual:
+  - Guide:
       - Overview: index.md
       - Start: [getting-started.md, installing.md, concepts.md, connecting.md]
-      - Guides:
-          [keys.md, locks.md, jobs.md, elections.md, services.md, settings.md, files.md, configuration.md, command-line.md, testing.md, recipes.md]
-      - In production: [guarantees.md, lifecycle.md, rollout.md, troubleshooting.md, deployment.md, monitoring.md, performance.md]
-      - Languages: [python.md, python-hosts.md, c-and-cpp.md, rust.md, other-languages.md]
-      - Reference: [client-options.md, errors.md, settings-rules.md, storage-format.md]
-      - Other libraries: [comparison.md, migrating.md, python-etcd3.md]
+      - Coordination: [keys.md, locks.md, elections.md, jobs.md, services.md]
+      - Configuration: [settings.md, files.md, configuration.md, rollout.md]
+      - Programs: [lifecycle.md, testing.md, command-line.md]
+      - Languages: [python.md, python-hosts.md, c-and-cpp.md, rust.md]
+      - Production: [guarantees.md, deployment.md, monitoring.md, troubleshooting.md]
+  - Reference:
+      - Programs to copy:
+          - reference/recipes.md
+          - reference/rust-programs.md
+      - The client:
+          - reference/client-options.md
+          - reference/errors.md
+          - reference/storage-format.md
+          - reference/commands.md
+      - Corner cases:
+          - reference/key-rules.md
+          - reference/job-rules.md
+          - reference/service-rules.md
+          - reference/lifecycle-rules.md
+      - Configuration:
+          - reference/settings-rules.md
+          - reference/file-rules.md
+          - reference/document-rules.md
+          - reference/rollout-rules.md
+          - reference/custom-sources.md
+      - Languages:
+          - reference/python-processes.md
+          - reference/c-building.md
+          - reference/c-rules.md
+          - reference/other-languages.md
+      - Operations:
+          - reference/builds.md
+          - reference/operations.md
+          - reference/metrics.md
+          - reference/rare-problems.md
+          - reference/performance.md
+      - Switching:
+          - reference/upgrading.md
+          - reference/comparison.md
+          - reference/migrating.md
+          - reference/python-etcd3.md
 
 theme:
   name: material

@@ -1,4 +1,4 @@
-//! Follows the first steps of the README in a fresh clone.
+//! Follows the first steps of the README and the tutorial in a fresh clone.
 
 use std::path::Path;
 use std::process::{Command, Stdio};
@@ -14,11 +14,16 @@ use tokio::process::Child;
 /// The environment variable with a target directory for the clone. Without it, the clone builds everything.
 const CLONE_TARGET: &str = "GOCORE_ETCD_CLONE_TARGET";
 
-/// The first command of the README that begins with these words, without its comment.
+/// The code blocks in this language: those of the README, and then those of the tutorial.
+fn blocks(language: &str) -> Vec<documents::Block> {
+    ["README.md", "docs/getting-started.md"].into_iter().flat_map(|page| documents::blocks_of(page, language)).collect()
+}
+
+/// The first command that begins with these words, without its comment.
 fn step(start: &str) -> String {
-    let blocks = documents::blocks_of("README.md", "sh");
+    let blocks = blocks("sh");
     let line = blocks.iter().flat_map(|block| block.code.lines()).find(|line| line.starts_with(start));
-    let line = line.unwrap_or_else(|| panic!("README.md has no command `{start}`"));
+    let line = line.unwrap_or_else(|| panic!("neither the README nor the tutorial has a command `{start}`"));
     line.split('#').next().unwrap_or_default().trim().to_owned()
 }
 
@@ -38,9 +43,9 @@ fn typed(clone: &Path, line: &str) -> Command {
     shell
 }
 
-/// Saves the README's Python program. Only the port differs: another etcd may listen on 2379.
-fn save_program(file: &Path, address: &str) {
-    let code = &documents::blocks_of("README.md", "python")[0].code;
+/// Saves the first program in this language that makes `call`. Only the port differs: another etcd may listen on 2379.
+fn save_program(file: &Path, language: &str, call: &str, address: &str) {
+    let code = blocks(language).into_iter().find(|block| block.code.contains(call)).expect("a program").code;
     assert!(code.contains("127.0.0.1:2379"), "{code}");
     fs::write(file, code.replace("127.0.0.1:2379", address)).expect("written");
 }
@@ -67,11 +72,18 @@ async fn run_first_programs(clone: &Path) -> String {
     let (port, _reservation) = free_port();
     let (_etcd, address) = start(logged(&format!("{} --port {port}", step("cargo xtask etcd")))).await;
     assert_eq!(address, format!("127.0.0.1:{port}"));
-    save_program(&clone.join("first.py"), &address);
+    save_program(&clone.join("first.py"), "python", "start_watch", &address);
     assert_eq!(run("cargo xtask python").lines().next(), Some("Settings(workers=4)"));
 
+    save_program(&clone.join("watch.c"), "c", "gocore_etcd_config_source_watch", &address);
     run("cargo xtask install --profile dev");
-    run("cc ");
+    run("cc watch.c");
+    let (mut watch, settings) = start(logged(&step("./watch"))).await;
+    assert_eq!(settings, r#"{"workers":8}"#);
+    // Waiting closes its input.
+    assert!(watch.wait().await.expect("it ran").success());
+
+    run("cc examples/c/first.c");
     let (mut first, discovered) = start(logged(&format!("{} {address}", step("./first")))).await;
     assert_eq!(discovered, "10.0.0.5:8080");
     assert!(first.wait().await.expect("it ran").success());

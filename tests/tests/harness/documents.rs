@@ -151,12 +151,11 @@ fn the_readme_names_every_page_of_the_guide() {
 }
 
 #[test]
-fn the_first_page_of_the_reference_links_to_all_its_others() {
-    let index = Path::new("docs/reference/index.md");
-    let text = prose(index);
-    for page in documents::pages_in("docs/reference").iter().filter(|page| page.as_path() != index) {
-        let name = page.file_name().and_then(|name| name.to_str()).expect("a name");
-        assert!(text.contains(&format!("]({name})")), "{} does not link to {name}", index.display());
+fn the_overview_links_to_every_page_of_the_reference() {
+    let overview = prose(Path::new("docs/index.md"));
+    for page in documents::pages_in("docs/reference") {
+        let link = format!("]({})", page.strip_prefix("docs").expect("a page of the manual").display());
+        assert!(overview.contains(&link), "docs/index.md does not link to {}", page.display());
     }
 }
 
