@@ -1,9 +1,8 @@
 //! `set` and `unset`: changes of single values.
 
 use gocore_etcd_core::config::Source;
-use gocore_etcd_core::config::engine::{
-    Editor, PreviousValue, RawValue, Reports, Saved, SourceProblem, ValueKind, shell_word,
-};
+use gocore_etcd_core::config::engine::{Editor, PreviousValue, RawValue, Reports, Saved, SourceProblem, ValueKind};
+use gocore_etcd_core::escape::shell_word;
 use gocore_etcd_core::{Document, ErrorKind, EtcdSource, Result};
 
 use super::suggestion::Suggestions;

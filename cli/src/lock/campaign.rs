@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use gocore_etcd_core::config::engine::with_known_cause;
+use gocore_etcd_core::own_timeouts::with_known_cause;
 use gocore_etcd_core::{CandidacyState, Client, ErrorKind, Leadership};
 
 use crate::failure::{CliResult, print_message};

@@ -14,7 +14,5 @@ pub(crate) mod monitoring;
 pub mod simulation;
 pub(crate) mod tasks;
 
-pub use common::{blocking, encoding};
-pub(crate) use common::{
-    duration, error, escape, event_stream, host, pending_read, process, secrets, staleness, sync, time,
-};
+pub use common::{blocking, encoding, escape};
+pub(crate) use common::{duration, error, event_stream, host, pending_read, process, secrets, staleness, sync, time};
