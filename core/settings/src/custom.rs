@@ -12,7 +12,7 @@ use futures_util::stream::{self, BoxStream, Stream, StreamExt};
 use tokio::sync::{mpsc, oneshot, watch};
 
 use super::document::Document;
-use super::source::{ConfigChange, PendingLoad, Source, SourceWatch};
+use super::source::{Backend, ConfigChange, PendingLoad, Source, SourceWatch};
 use super::tree::flatten::check_size;
 use super::tree::json;
 use super::tree::path_limit::check_paths;
@@ -271,15 +271,8 @@ impl Source for CustomSource {
         self.is_optional || self.inner.options.trigger.as_ref().is_some_and(|original| original.is_optional())
     }
 
-    fn has_file(&self) -> bool {
-        self.inner.options.trigger.as_ref().is_some_and(|original| original.has_file())
-    }
-
-    fn check_missing(&self, must_exist: bool) -> BoxFuture<'_, Result<()>> {
-        match &self.inner.options.trigger {
-            Some(original) => original.check_missing(must_exist),
-            None => async { Ok(()) }.boxed(),
-        }
+    fn backend(&self) -> Backend<'_> {
+        self.inner.options.trigger.as_deref().map_or(Backend::Plain, Backend::Reading)
     }
 
     fn watch(&self) -> Result<Box<dyn SourceWatch>> {

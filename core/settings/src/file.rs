@@ -9,8 +9,10 @@
 //! - `links`: finds the symbolic links on a path; `notifications`: receives the system's notifications of changes
 //! - `file_watch`: decides when to read the file, and what has changed
 //! - `directory_lock`: keeps two writers from losing a change
-//! - `passed_over`: finds a file with a similar name that is not read
+//! - `passed_over`: finds a file with a similar name that is not read; `permissions`: who may read and write it
+//! - `backend`: what a manager needs of a file beyond `Source`
 
+mod backend;
 mod directory_lock;
 mod file_watch;
 mod format;
@@ -42,10 +44,8 @@ use self::secrets::Secrets;
 use self::state::FileState;
 pub(crate) use self::text::edit as edit_text;
 use super::document::Document;
-use super::patch::Patch;
-use super::source::{SecretFields, Source, SourceWatch, name_or_default};
+use super::source::{Backend, Source, SourceWatch, name_or_default};
 use super::tree::raw_value::RawMap;
-use super::yaml::Place;
 use common::blocking;
 use common::error::{Error, ErrorKind, Result};
 use common::sync::locked;
@@ -309,79 +309,16 @@ impl Source for FileSource {
         .boxed()
     }
 
-    fn edit<'a>(&'a self, patch: &'a Patch) -> Option<BoxFuture<'a, Result<Document>>> {
-        let patch = patch.clone();
-        let saving = self.saving(move |file_state, wait| file_state.edit(&patch, wait));
-        Some(saving.inspect_ok(|document| self.note_seen(Some(document))).boxed())
-    }
-
-    fn managed(&self, _manager: &str) -> Option<Arc<dyn Source>> {
-        Some(Arc::new(Self { seen_by_manager: Some(Arc::default()), notifications: Arc::default(), ..self.clone() }))
-    }
-
-    fn read_back(&self, patch: &Patch, document: &RawMap) -> Option<Arc<RawMap>> {
-        // The editor keeps a tag, even if it changes the value.
-        let partly_read = patch.before().partly_read.clone();
-        if partly_read.is_none() && !self.drops_null() {
-            return None;
-        }
-        let stored = self.state.format.storable(document.clone()).ok()?;
-        Some(Arc::new(RawMap { partly_read, ..stored }))
-    }
-
-    fn for_fields(&self, fields: &dyn Fn() -> Arc<dyn SecretFields>) -> Option<Arc<dyn Source>> {
-        self.secrets.as_ref()?;
-        Some(Arc::new(Self { secrets: Some(Arc::new(Secrets::for_fields(fields()))), ..self.clone() }))
-    }
-
-    fn secret_keys(&self) -> Vec<String> {
-        self.secrets.as_deref().map(Secrets::keys).unwrap_or_default()
-    }
-
-    fn is_indented(&self) -> bool {
-        self.state.format == FileFormat::Yaml
-    }
-
-    fn drops_null(&self) -> bool {
-        self.state.format == FileFormat::Toml
-    }
-
     fn is_optional(&self) -> bool {
         self.is_optional
     }
 
-    fn check_missing(&self, must_exist: bool) -> BoxFuture<'_, Result<()>> {
-        async move {
-            if must_exist {
-                let what = if self.secrets.is_some() { "there is no such directory" } else { NO_SUCH_FILE };
-                return self.blocking(LOAD, |file_state| Err(file_state.missing_error(what))).await;
-            }
-            self.warn_of_passed_over(NO_SUCH_FILE).await;
-            if !self.state.has_logged_missing.swap(true, Ordering::Relaxed) {
-                log!(INFO, file = %self.state.file.display(), "{NO_SUCH_FILE}, so it sets no values");
-            }
-            Ok(())
-        }
-        .boxed()
-    }
-
-    fn is_file(&self) -> bool {
-        true
-    }
-
-    fn places_of(&self, entries: &[Vec<String>]) -> Vec<Option<Place>> {
-        if entries.is_empty() {
-            return Vec::new();
-        }
-        self.state.places_of(entries)
-    }
-
-    fn note_only_defaults(&self) -> BoxFuture<'_, ()> {
-        self.warn_of_passed_over("this file holds only the defaults").boxed()
-    }
-
     fn watch(&self) -> Result<Box<dyn SourceWatch>> {
         Ok(Box::new(file_watch::FileWatch::new(self.clone())))
+    }
+
+    fn backend(&self) -> Backend<'_> {
+        Backend::File(self)
     }
 }
 

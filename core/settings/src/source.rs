@@ -1,26 +1,20 @@
 //! What all configuration sources have in common.
 
-use std::collections::BTreeMap;
+mod backend;
+
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use futures_util::future::{BoxFuture, FutureExt};
 
-use super::created_map::CreatedMap;
+pub use self::backend::{Approval, Backend, FileBackend, Managed, SecretFields, StoreBackend};
 use super::document::Document;
-use super::patch::Patch;
-use super::report::Reporter;
-use super::tree::raw_value::RawMap;
 use super::tree::value::Map;
-use super::yaml::Place;
 use common::error::{Error, ErrorKind, Result};
 use common::event_stream::EventStream;
 use common::staleness::Staleness;
 use common::sync::locked;
 use common::time::SuspendAwareInstant;
-
-/// Caches a document for the next start of the program.
-pub type Approval = Box<dyn FnOnce() + Send>;
 
 /// Stores one configuration document, for example in a file or in etcd.
 ///
@@ -95,144 +89,6 @@ pub trait Source: Send + Sync {
         false
     }
 
-    /// Whether the document is in a file, which this source reads itself or through another one.
-    #[doc(hidden)]
-    fn has_file(&self) -> bool {
-        self.is_file()
-    }
-
-    /// Waits until no load can succeed any more, because the source's client closes. Returns the error of a load.
-    #[doc(hidden)]
-    fn closed(&self) -> BoxFuture<'_, Error> {
-        std::future::pending().boxed()
-    }
-
-    /// Called by a manager that has found no document. Fails if its file `must_exist` and does not.
-    #[doc(hidden)]
-    fn check_missing(&self, must_exist: bool) -> BoxFuture<'_, Result<()>> {
-        let _ = must_exist;
-        async { Ok(()) }.boxed()
-    }
-
-    /// After a load has found no document: whether one was stored shortly before. None if the source cannot tell.
-    #[doc(hidden)]
-    fn had_values_recently(&self) -> BoxFuture<'_, Option<bool>> {
-        async { None }.boxed()
-    }
-
-    /// The map at these keys of the document that was loaded last, if `set` has created it. `own` is what the caller
-    /// remembers, which a history may contradict.
-    #[doc(hidden)]
-    fn created_map(&self, keys: Vec<String>, own: Option<CreatedMap>) -> BoxFuture<'_, Option<CreatedMap>> {
-        let _ = keys;
-        async { own }.boxed()
-    }
-
-    /// As [`Source::load`], but never answers from a cache. For a write, which may find that nothing changes.
-    #[doc(hidden)]
-    fn load_uncached(&self) -> BoxFuture<'_, Result<Document>> {
-        self.load()
-    }
-
-    /// Applies a patch to the newest stored document, and returns what is stored then. None if the source cannot do
-    /// that in one step: then the caller loads and saves.
-    #[doc(hidden)]
-    fn edit<'a>(&'a self, patch: &'a Patch) -> Option<BoxFuture<'a, Result<Document>>> {
-        let _ = patch;
-        None
-    }
-
-    /// What a load will return once `patch` has stored `document`, without a request. None if that is the document
-    /// itself, or if the save will fail. If nothing will be saved, it is the patch's own document, not a copy.
-    #[doc(hidden)]
-    fn read_back(&self, patch: &Patch, document: &RawMap) -> Option<Arc<RawMap>> {
-        let _ = (patch, document);
-        None
-    }
-
-    /// Tells the source that its document has only a manager's defaults: the user's values may be in the wrong place.
-    #[doc(hidden)]
-    fn note_only_defaults(&self) -> BoxFuture<'_, ()> {
-        async {}.boxed()
-    }
-
-    /// Whether this is a file, which people edit.
-    #[doc(hidden)]
-    fn is_file(&self) -> bool {
-        false
-    }
-
-    /// Where the entries with these keys are written in the text that was loaded or saved last. No I/O.
-    #[doc(hidden)]
-    fn places_of(&self, entries: &[Vec<String>]) -> Vec<Option<Place>> {
-        vec![None; entries.len()]
-    }
-
-    /// Refuses a message that this source cannot record with a save.
-    #[doc(hidden)]
-    fn check_message(&self, op: &'static str, message: &str) -> Result<()> {
-        match message.is_empty() {
-            true => Ok(()),
-            false => Err(Error::invalid(op, "message", "is only recorded by a source with a history")),
-        }
-    }
-
-    /// Returns this source in the form that the configuration manager with this name uses. The manager calls
-    /// [`Source::approval`] for each document that may be cached, so that the program can start while the store (such
-    /// as etcd) is unavailable. A file remembers what the manager has seen of it. None if the source needs no such
-    /// form.
-    #[doc(hidden)]
-    fn managed(&self, manager: &str) -> Option<Arc<dyn Source>> {
-        let _ = manager;
-        None
-    }
-
-    /// For a source of secrets: the same source, which gives its files to these fields.
-    #[doc(hidden)]
-    fn for_fields(&self, fields: &dyn Fn() -> Arc<dyn SecretFields>) -> Option<Arc<dyn Source>> {
-        let _ = fields;
-        None
-    }
-
-    /// The keys under which this source has ever had a secret, after `normalize_name`.
-    #[doc(hidden)]
-    fn secret_keys(&self) -> Vec<String> {
-        Vec::new()
-    }
-
-    /// Whether the indentation in its file says to which section a key belongs.
-    #[doc(hidden)]
-    fn is_indented(&self) -> bool {
-        false
-    }
-
-    /// Whether a save leaves out the entries that are null.
-    #[doc(hidden)]
-    fn drops_null(&self) -> bool {
-        false
-    }
-
-    /// What records that the program has accepted the document of this revision, even if a newer one arrives first.
-    #[doc(hidden)]
-    fn approval(&self, revision: i64) -> Option<Approval> {
-        let _ = revision;
-        None
-    }
-
-    /// The document that was approved last, also before a restart, with its age. None once the store (such as etcd) has
-    /// answered a request, unless `even_if_store_answered` is set.
-    #[doc(hidden)]
-    fn last_accepted(&self, even_if_store_answered: bool) -> BoxFuture<'_, Option<Document>> {
-        let _ = even_if_store_answered;
-        async { None }.boxed()
-    }
-
-    /// What keeps the manager's report in the store. None if this source takes no reports.
-    #[doc(hidden)]
-    fn reporter(&self) -> Option<&dyn Reporter> {
-        None
-    }
-
     /// Watches the document. Dropping the watch ends it.
     ///
     /// # Errors
@@ -241,18 +97,12 @@ pub trait Source: Send + Sync {
         let error = Error::new(ErrorKind::Unsupported, "config.watch").with_key(self.name());
         Err(error.with_detail("this source cannot be watched"))
     }
-}
 
-/// The fields of a manager, as a source of secrets sees them.
-pub trait SecretFields: Send + Sync {
-    /// Whether a file with this name sets a field.
-    fn has_field(&self, file: &str) -> bool;
-
-    /// The values of such files, which are given with their texts.
-    ///
-    /// # Errors
-    /// The name of a file, and what is wrong with it. That has nothing of its text.
-    fn read<'a>(&self, files: &'a BTreeMap<String, String>) -> Result<RawMap, (&'a str, String)>;
+    /// What the library's own sources offer a manager beyond these methods.
+    #[doc(hidden)]
+    fn backend(&self) -> Backend<'_> {
+        Backend::Plain
+    }
 }
 
 /// A watch on a [`Source`].

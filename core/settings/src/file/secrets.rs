@@ -64,7 +64,7 @@ impl Secrets {
         Self { fields: Some(fields), ..Self::default() }
     }
 
-    /// See [`Source::secret_keys`](crate::Source::secret_keys).
+    /// See [`FileBackend::secret_keys`](crate::source::FileBackend::secret_keys).
     pub(super) fn keys(&self) -> Vec<String> {
         locked(&self.history).keys.iter().cloned().collect()
     }

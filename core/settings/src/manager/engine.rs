@@ -8,7 +8,8 @@
 //! A layer is one input of the merge: the defaults, the base, an overlay, the environment, flags or overrides.
 //!
 //! - `shared_state`: all that the other files share
-//! - `storage`: loads the sources, and saves; `last_accepted`: the configuration accepted before a restart
+//! - `loading`: loads the sources; `last_accepted`: the configuration accepted before a restart
+//! - `saving`: saves to the base; `lost_nulls`: the nulls that the base cannot store
 //! - `candidate`: a merged configuration, which the program accepts or refuses
 //! - `file_mistakes`: values of a file that the program does not get
 //! - `steps`: the loop of a write
@@ -19,14 +20,15 @@
 pub(super) mod candidate;
 pub(super) mod changes;
 mod file_mistakes;
-pub(super) mod first_loads;
+mod first_loads;
 mod last_accepted;
+mod loading;
 mod lost_nulls;
 pub(super) mod reporting;
+mod saving;
 mod shared_state;
 pub(super) mod sources_watch;
 pub(super) mod steps;
-mod storage;
 
 use std::collections::BTreeMap;
 use std::ffi::OsStr;
@@ -34,14 +36,14 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use futures_util::future::{FutureExt, select_all};
+use futures_util::future::{FutureExt, pending, select_all};
 
 use self::candidate::Candidate;
 use self::changes::Changes;
 use self::first_loads::{MAX_PAUSE, MIN_PAUSE};
+use self::loading::Purpose;
 use self::shared_state::SharedState;
 use self::sources_watch::Watch;
-use self::storage::Purpose;
 use super::fields::flags::{self, Arguments, Flag, FlagOptions};
 use super::layers::Stack;
 use super::layers::active::{ActiveConfig, READ};
@@ -49,7 +51,6 @@ use super::mistakes::origins;
 use super::setup::{RustType, Settings, Setup};
 use crate::document::Document;
 use crate::file::OPEN_WRITER;
-use crate::report::Reporter;
 use crate::tree::declared_names::TypeRule;
 use common::error::{Error, ErrorKind, Result};
 use common::time::{Backoff, Deadline};
@@ -88,7 +89,7 @@ impl<V> Engine<V> {
     /// Call this before the watch ends if the program ends because of an error. Its reports then vanish, as if it had
     /// been killed.
     pub fn note_crash(&self) {
-        self.0.settings().sources.iter().filter_map(|source| source.reporter()).for_each(Reporter::note_crash);
+        self.0.settings().stores().for_each(|store| store.reporter().note_crash());
     }
 }
 
@@ -253,7 +254,7 @@ impl<V: Clone + Send + Sync + 'static> Engine<V> {
             log!(WARN, %error, name = self.settings().name, "the configuration cannot be read yet; trying again");
             let pause = pauses.next_pause().min(deadline.remaining().unwrap_or(Duration::MAX) / 2);
             let again = tokio::time::sleep(pause).then(|()| self.read_sources(purpose));
-            let closed = select_all(self.settings().sources.iter().map(|source| source.closed()));
+            let closed = select_all(self.settings().stores().map(|store| store.closed()).chain([pending().boxed()]));
             read = tokio::select! {
                 biased;
                 (error, ..) = closed => Err(error.with_op(READ)),

@@ -15,7 +15,7 @@ use super::merge::{merge, with_key_spelling_of};
 use crate::document::Document;
 use crate::edit::{find_with, without_defaults};
 use crate::file::{FileFormat, FileSource};
-use crate::source::{SecretFields, Source, name_or_default};
+use crate::source::{SecretFields, Source, StoreBackend, name_or_default};
 use crate::tree::change::Change;
 use crate::tree::declared_names::{Names, TypeRule};
 use crate::tree::flatten::check_depth;
@@ -184,7 +184,7 @@ impl Settings {
             class: setup.class.map(|class| Class { lowest_layer: with_variants(&class.lowest_layer), ..class }),
             saved_defaults: setup.saved_defaults,
             secret_keys: setup.secret_keys.iter().map(|key| normalize_name(key)).collect(),
-            sources: sources.map(|source| source.managed(name).unwrap_or(source)).collect(),
+            sources: sources.map(|source| source.managed().map(|it| it.for_manager(name)).unwrap_or(source)).collect(),
             names_base,
             overrides: setup.overrides,
             is_typed: setup.is_typed,
@@ -206,7 +206,11 @@ impl Settings {
                 _ => Arc::new(KnownFields::new(self.fields.clone())),
             }
         };
-        self.sources = self.sources.iter().map(|it| it.for_fields(&fields).unwrap_or_else(|| Arc::clone(it))).collect();
+        self.sources = self
+            .sources
+            .iter()
+            .map(|it| it.file().and_then(|file| file.for_fields(&fields)).unwrap_or_else(|| Arc::clone(it)))
+            .collect();
         self
     }
 
@@ -237,7 +241,12 @@ impl Settings {
     /// Whether a read fails if this source is a file that does not exist.
     pub(super) fn requires_file(&self, source: usize) -> bool {
         let is_excused = source == 0 && (!self.names_base || self.saves_defaults());
-        self.sources[source].has_file() && !self.sources[source].is_optional() && !is_excused
+        self.sources[source].underlying_file().is_some() && !self.sources[source].is_optional() && !is_excused
+    }
+
+    /// The sources in etcd.
+    pub(super) fn stores(&self) -> impl Iterator<Item = &dyn StoreBackend> {
+        self.sources.iter().filter_map(|source| source.store())
     }
 
     /// What is saved if nothing is stored.

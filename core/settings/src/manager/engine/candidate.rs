@@ -120,7 +120,8 @@ impl<V: Clone + Send + Sync + 'static> Candidate<V> {
         let base = match &patch {
             Some(patch) => {
                 let document = patch.apply(layers.sources()[0].stored().map(Arc::as_ref))?;
-                shared.settings().sources[0].read_back(patch, &document).unwrap_or_else(|| Arc::new(document))
+                let base = shared.settings().sources[0].managed();
+                base.and_then(|base| base.read_back(patch, &document)).unwrap_or_else(|| Arc::new(document))
             }
             None => layers.base(),
         };

@@ -10,7 +10,7 @@ use crate::manager::merge::with_key_spelling_of;
 use crate::manager::mistakes::spellings::{self, Pair};
 use crate::manager::mistakes::unused_names::{Slip, UnusedNames};
 use crate::manager::setup::{RustType, Settings};
-use crate::source::Source;
+use crate::source::{FileBackend, Source};
 use crate::tree::letter_case::Matching;
 use crate::tree::path::{KeyIndex, Node, Path, value_at};
 use crate::tree::raw_value::{PartlyRead, RawMap};
@@ -24,12 +24,10 @@ impl<V: Clone> SharedState<V> {
         let settings = self.settings();
         for (index, document) in documents {
             let source = &*settings.sources[*index];
-            if !source.is_file() || self.layers().sources()[*index].has_checked(document) {
-                continue;
-            }
+            let Some(file) = self.unchecked_file(*index, document) else { continue };
             let fields = settings.known_fields(accepted.fields());
-            let mut warnings = pair_warnings(source, &spellings::pairs(document, fields, &settings.names));
-            warnings.extend(slip_warnings(source, document, &UnusedNames::of(document, fields, settings).slips()));
+            let mut warnings = pair_warnings(file, &spellings::pairs(document, fields, &settings.names));
+            warnings.extend(slip_warnings(file, document, &UnusedNames::of(document, fields, settings).slips()));
             let new_warnings = self.layers().on_checked(*index, document, warnings);
             for warning in new_warnings {
                 log!(WARN, name = settings.name, file = source.name(), "{}", escape(warning));
@@ -44,14 +42,17 @@ impl<V: Clone> SharedState<V> {
         let fields = settings.known_fields(fields);
         let in_file = |(index, document): &(usize, Arc<RawMap>)| {
             let source = &*settings.sources[*index];
-            if !source.is_file() || self.layers().sources()[*index].has_checked(document) {
-                return None;
-            }
+            let file = self.unchecked_file(*index, document)?;
             let pairs = spellings::pairs(document, fields, &settings.names);
             let pair = pairs.into_iter().find(|pair| loses_an_entry(pair, document, settings))?;
-            Some(format!("{}: {}", source.name(), pair_warnings(source, &[pair]).concat()))
+            Some(format!("{}: {}", source.name(), pair_warnings(file, &[pair]).concat()))
         };
         partly_read_value(settings, documents, fields).or_else(|| documents.iter().find_map(in_file))
+    }
+
+    /// The source with this index, if it is a file in which `document` has not been checked yet.
+    fn unchecked_file(&self, index: usize, document: &Arc<RawMap>) -> Option<&dyn FileBackend> {
+        self.settings().sources[index].file().filter(|_| !self.layers().sources()[index].has_checked(document))
     }
 }
 
@@ -114,11 +115,11 @@ fn loses_an_entry(pair: &Pair, file: &RawMap, settings: &Settings) -> bool {
     })
 }
 
-fn pair_warnings(source: &dyn Source, pairs: &[Pair]) -> Vec<String> {
+fn pair_warnings(file: &dyn FileBackend, pairs: &[Pair]) -> Vec<String> {
     let entries = pairs.as_flattened();
     let described: Vec<_> = entries
         .iter()
-        .zip(source.places_of(entries))
+        .zip(file.places_of(entries))
         .map(|(keys, place)| match place {
             Some(place) => format!("{} in line {}", shown(keys), place.line),
             None => shown(keys),
@@ -128,14 +129,14 @@ fn pair_warnings(source: &dyn Source, pairs: &[Pair]) -> Vec<String> {
     described.chunks(2).map(|pair| format!("{} {advice}", pair.join(" and "))).collect()
 }
 
-fn slip_warnings(source: &dyn Source, document: &RawMap, slips: &[Slip]) -> Vec<String> {
+fn slip_warnings(file: &dyn FileBackend, document: &RawMap, slips: &[Slip]) -> Vec<String> {
     let index = &KeyIndex::new();
     let as_written = |slip: &Slip| Path::of(&slip.keys).follow_with(&document.entries, Matching::Loose, index).0;
-    let places = source.places_of(&slips.iter().map(as_written).collect::<Vec<_>>());
+    let places = file.places_of(&slips.iter().map(as_written).collect::<Vec<_>>());
     let warnings = slips.iter().zip(places).filter_map(|(Slip { keys, meant }, place)| {
         // A block for anchors is used through its aliases, and an alias may bring more than its map needs.
         let line = place.filter(|place| !place.has_anchor)?.line;
-        let cause = if source.is_indented() { "indentation" } else { "section" };
+        let cause = if file.is_indented() { "indentation" } else { "section" };
         let advice = format!("the {cause} may be wrong, unless the name is for another program");
         Some(format!("line {line}: {} is no known setting, but {} is: {advice}", shown(keys), shown(meant)))
     });

@@ -8,14 +8,14 @@ use std::time::Duration;
 
 use futures_util::future::join_all;
 
+use super::loading::Purpose;
 use super::shared_state::SharedState;
-use super::storage::Purpose;
 use common::error::Result;
 use common::time::{Backoff, Deadline};
 
 /// How long to wait before an unreachable source is read again.
-pub(crate) const MIN_PAUSE: Duration = Duration::from_millis(100);
-pub(crate) const MAX_PAUSE: Duration = Duration::from_secs(5);
+pub(super) const MIN_PAUSE: Duration = Duration::from_millis(100);
+pub(super) const MAX_PAUSE: Duration = Duration::from_secs(5);
 
 pub(super) struct FirstLoads {
     /// The indexes of the sources.

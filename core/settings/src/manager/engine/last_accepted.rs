@@ -20,7 +20,10 @@ impl<V: Clone> SharedState<V> {
             return None;
         }
         let settings = self.settings();
-        let documents = settings.sources.iter().map(|source| source.last_accepted(settings.start_with_last_accepted));
+        let documents = settings
+            .sources
+            .iter()
+            .map(async |source| source.store()?.last_accepted(settings.start_with_last_accepted).await);
         let documents = join_all(documents).await;
         documents.iter().any(Option::is_some).then(|| documents.into())
     }
@@ -29,7 +32,7 @@ impl<V: Clone> SharedState<V> {
     /// to [`SharedState::approve_if_handled`], because a handler may end the program.
     pub(super) fn approve(&self, generation: Generation, revisions: Vec<i64>) {
         let approvals = self.settings().sources.iter().zip(revisions);
-        let approvals: Vec<_> = approvals.filter_map(|(source, revision)| source.approval(revision)).collect();
+        let approvals: Vec<_> = approvals.filter_map(|(source, revision)| source.store()?.approval(revision)).collect();
         if !self.settings().start_with_last_accepted {
             return approvals.into_iter().for_each(|approve| approve());
         }

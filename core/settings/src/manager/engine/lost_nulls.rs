@@ -12,7 +12,7 @@ impl<V: Clone> SharedState<V> {
     /// `result` is the program's configuration with `patch`. The layers must not be locked.
     pub(super) fn check_nulls(&self, patch: &Patch, result: &Map) -> Result<()> {
         let settings = self.settings();
-        if !settings.sources[0].drops_null() {
+        if !settings.sources[0].file().is_some_and(|file| file.drops_null()) {
             return Ok(());
         }
         let wanted = patch.apply(Some(patch.before()))?;

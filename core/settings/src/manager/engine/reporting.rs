@@ -110,7 +110,7 @@ impl<V: Clone + Send + Sync + 'static> SharedState<V> {
     }
 
     fn reporters(&self) -> impl Iterator<Item = (usize, &dyn Reporter)> {
-        self.settings().sources.iter().enumerate().filter_map(|(at, source)| Some((at, source.reporter()?)))
+        self.settings().sources.iter().enumerate().filter_map(|(at, source)| Some((at, source.store()?.reporter())))
     }
 
     fn reports(&self, reporting: &Reporting) -> Vec<(&dyn Reporter, Option<Report>)> {

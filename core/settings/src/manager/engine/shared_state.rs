@@ -68,8 +68,7 @@ impl<V: Clone> SharedState<V> {
     pub(super) fn new(settings: Settings, defaults: V) -> Arc<Self> {
         let settings = settings.with_fields_for_secrets();
         let layers = Layers::new(settings.sources.len(), settings.names.clone());
-        let reporters = settings.sources.iter().filter_map(|source| source.reporter());
-        reporters.for_each(|reporter| reporter.add_to_metrics(layers.failure_flag()));
+        settings.stores().for_each(|store| store.reporter().add_to_metrics(layers.failure_flag()));
         let active = ActiveConfig::of_defaults(Generation::default(), &settings, defaults.clone());
         Arc::new(Self {
             settings,

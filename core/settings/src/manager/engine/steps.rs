@@ -7,8 +7,10 @@ mod aliases;
 
 use std::sync::Arc;
 
+use futures_util::FutureExt;
+
 use super::candidate::Candidate;
-use super::storage::Purpose;
+use super::loading::Purpose;
 use super::{Engine, Snapshot};
 use crate::created_map::CreatedMap;
 use crate::document::Document;
@@ -174,7 +176,10 @@ impl<V: Clone + Send + Sync + 'static> Engine<V> {
         let keys = assignment.removed_keys(stored, &self.settings().names)?;
         let lookup = |map: Vec<String>| {
             let own = self.0.created_maps().get(&map, stored);
-            self.settings().sources[0].created_map(map, own)
+            match self.settings().sources[0].store() {
+                Some(store) => store.created_map(map, own),
+                None => async { own }.boxed(),
+            }
         };
         CreatedMap::around(stored, &keys, lookup).await
     }
@@ -183,7 +188,7 @@ impl<V: Clone + Send + Sync + 'static> Engine<V> {
     async fn inferred_edit(&self, snapshot: &Snapshot<V>, attempt: &Attempt, written: &Written) -> Result<Arc<Edit>> {
         check_depth(WRITE, written.document.nested())?;
         // The base was read for the snapshot. If etcd has answered that, the save notices a later change.
-        let is_in_etcd = self.settings().sources[0].reporter().is_some();
+        let is_in_etcd = self.settings().sources[0].store().is_some();
         let is_cached = matches!(attempt.work, Work::Read { cached_base: Some(_) });
         if !is_in_etcd || is_cached || self.0.layers().sources()[0].is_from_cache() {
             self.load_for_write(WRITE).await?;

@@ -16,7 +16,6 @@ use crate::document::Document;
 use crate::edit::Written;
 use crate::manager::engine::candidate::Candidate;
 use crate::manager::engine::changes::Changes;
-use crate::manager::engine::first_loads::{MAX_PAUSE, MIN_PAUSE};
 use crate::manager::engine::sources_watch::{UnexpectedEnd, Watch, report_end};
 use crate::manager::engine::steps::Step;
 use crate::manager::engine::{Engine, Snapshot};
@@ -30,7 +29,6 @@ use crate::manager::write::assignment::Assignment;
 use crate::tree::raw_value::RawMap;
 use common::error::{Error, ErrorKind, Result};
 use common::sync::locked;
-use common::time::Backoff;
 
 type ConfigRefused = Box<dyn StdError + Send + Sync>;
 pub(crate) type Validator<T> = Arc<dyn Fn(&T) -> Result<(), ConfigRefused> + Send + Sync>;
@@ -100,21 +98,11 @@ impl<T: DeserializeOwned + Send + Sync + 'static> TypedEngine<T> {
 
     /// The first read of a program that does not start if it fails.
     pub(crate) async fn load(&self, waits_until_available: bool) -> Result<()> {
-        let mut pause = Backoff::new(MIN_PAUSE, MAX_PAUSE);
-        loop {
-            match self.read().await {
-                Err(error) if !error.is_retryable() => {
-                    self.engine.report_failed_start().await;
-                    return Err(error);
-                }
-                Err(error) if waits_until_available => {
-                    let name = &self.engine.settings().name;
-                    log!(WARN, %error, name, "the configuration cannot be read yet; trying again");
-                    pause.pause().await;
-                }
-                read => return read,
-            }
+        let read = if waits_until_available { self.read_when_available().await } else { self.read().await };
+        if read.as_ref().is_err_and(|error| !error.is_retryable()) {
+            self.engine.report_failed_start().await;
         }
+        read
     }
 
     /// # Errors

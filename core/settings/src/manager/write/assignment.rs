@@ -57,7 +57,11 @@ impl Assignment {
     /// Checks the arguments.
     pub(crate) fn check(&self, settings: &Settings) -> Result<()> {
         check_path(self.op(), &self.path)?;
-        settings.sources[0].check_message(self.op(), &self.message)
+        match settings.sources[0].store() {
+            Some(store) => store.check_message(self.op(), &self.message),
+            None if self.message.is_empty() => Ok(()),
+            None => Err(Error::invalid(self.op(), "message", "is only recorded by a source with a history")),
+        }
     }
 
     /// The keys of the value that this removes from a document.

@@ -9,7 +9,7 @@ use common::error::{Error, ErrorKind, Result};
 /// # Errors
 /// ReadOnly beside an overlay in etcd, and for the file of another tool.
 pub(crate) fn check_write(settings: &Settings, patch: &Patch) -> Result<()> {
-    let has_etcd = || settings.sources.iter().any(|source| source.reporter().is_some());
+    let has_etcd = || settings.stores().next().is_some();
     let why = match () {
         () if settings.names_base => return Ok(()),
         () if is_of_another_tool(settings, patch.before()) => "it has none of this program's settings",

@@ -68,7 +68,7 @@ impl<'a> Secrets<'a> {
         upper: &'a Map,
         former_values: &'a FormerValues,
     ) -> Self {
-        let mounted = settings.sources.iter().flat_map(|source| source.secret_keys());
+        let mounted = settings.sources.iter().filter_map(|source| source.file()).flat_map(|file| file.secret_keys());
         let declared_keys = settings.secret_keys.iter().cloned().chain(mounted).collect();
         Self { settings, current, upper, former_values, declared_keys }
     }
@@ -229,7 +229,9 @@ fn add_scalars(parent: &Rc<str>, key: &Rc<str>, value: &Value, found: &mut Vec<S
 pub(crate) fn mask_mounted(settings: &Settings, documents: &[(usize, Arc<RawMap>)], reason: &str) -> Option<String> {
     /// A shorter value is a part of many words.
     const MIN_BYTES: usize = 4;
-    let mounted = documents.iter().filter(|(source, _)| !settings.sources[*source].secret_keys().is_empty());
+    let mounted = documents
+        .iter()
+        .filter(|(source, _)| settings.sources[*source].file().is_some_and(|file| !file.secret_keys().is_empty()));
     let values = mounted.flat_map(|(_, document)| all_scalars(&document.to_plain_map()));
     let texts = values.flat_map(|scalar| Vec::from_iter(scalar.text.lines().map(str::to_owned)));
     let mut quoted: Vec<_> = texts.filter(|text| text.len() >= MIN_BYTES && reason.contains(text.as_str())).collect();

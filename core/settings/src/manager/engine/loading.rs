@@ -1,5 +1,4 @@
-//! Loads all sources of a configuration, and saves to its base: source 0, on top of which the others (overlays) are
-//! merged.
+//! Loads all sources of a configuration: its base, which is source 0, and the overlays that are merged on top of it.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -13,9 +12,6 @@ use crate::manager::fields::environment;
 use crate::manager::layers::Layers;
 use crate::manager::layers::active::READ;
 use crate::manager::setup::RustType;
-use crate::manager::write::unnamed_file;
-use crate::patch::Patch;
-use crate::source::Source;
 use common::error::{Error, ErrorKind, Result};
 use common::time::Deadline;
 
@@ -47,9 +43,6 @@ pub(super) enum Purpose {
     /// Fails likewise. Needs the store's own answer for the base, and saves no defaults.
     Write,
 }
-
-/// [`Source::load`], or one of its variants.
-type Load = for<'a> fn(&'a (dyn Source + 'static)) -> BoxFuture<'a, Result<Document>>;
 
 impl<V: Clone + Send + Sync + 'static> SharedState<V> {
     pub(super) fn load_environment(&self) -> Result<()> {
@@ -96,7 +89,8 @@ impl<V: Clone + Send + Sync + 'static> SharedState<V> {
             Err(error) if error.kind() == ErrorKind::Malformed => error,
             loaded => return loaded,
         };
-        let Some(document) = self.settings().sources[source].last_accepted(true).await else { return Err(error) };
+        let Some(store) = self.settings().sources[source].store() else { return Err(error) };
+        let Some(document) = store.last_accepted(true).await else { return Err(error) };
         let mut layers = self.layers();
         if layers.reset_count() != reset_count {
             return Err(error);
@@ -160,10 +154,10 @@ impl<V: Clone + Send + Sync + 'static> SharedState<V> {
     }
 
     async fn load_overlay(&self, overlay: usize, purpose: Purpose) -> Result<Option<Document>> {
-        let stored = self.load_stored(overlay, Source::load).await?;
+        let stored = self.load_stored(overlay, /* may_use_cache */ true).await?;
         let source = &self.settings().sources[overlay];
         match &stored {
-            None => source.check_missing(self.settings().requires_file(overlay)).await?,
+            None => self.check_missing(overlay).await?,
             Some(blank) if source.is_file() && blank.is_from_empty_text() && self.must_keep(overlay, purpose) => {
                 return Err(self.blank_overlay(READ, overlay));
             }
@@ -174,8 +168,7 @@ impl<V: Clone + Send + Sync + 'static> SharedState<V> {
 
     async fn load_base(&self, purpose: Purpose) -> Result<Option<Document>> {
         let (settings, base) = (self.settings(), &self.settings().sources[0]);
-        let load: Load = if purpose == Purpose::Write { Source::load_uncached } else { Source::load };
-        let stored = self.load_stored(0, load).await?;
+        let stored = self.load_stored(0, /* may_use_cache */ purpose != Purpose::Write).await?;
         // A watch takes an empty file for a missing one.
         let is_gone = stored.as_ref().is_none_or(|document| base.is_file() && document.is_from_empty_text());
         if is_gone && self.must_keep(0, purpose) {
@@ -183,7 +176,7 @@ impl<V: Clone + Send + Sync + 'static> SharedState<V> {
             return Err(self.deleted_base(READ));
         }
         if stored.is_none() {
-            base.check_missing(settings.requires_file(0)).await?;
+            self.check_missing(0).await?;
         }
         match (stored, settings.defaults_to_save()) {
             (stored, _) if purpose == Purpose::Write => Ok(stored),
@@ -194,6 +187,12 @@ impl<V: Clone + Send + Sync + 'static> SharedState<V> {
                 Ok(Some(stored))
             }
         }
+    }
+
+    /// For a source without a document. Fails if it reads a file that must exist.
+    async fn check_missing(&self, source: usize) -> Result<()> {
+        let Some(file) = self.settings().sources[source].underlying_file() else { return Ok(()) };
+        file.check_missing(self.settings().requires_file(source)).await
     }
 
     /// Whether a load must fail instead of dropping the values of a source, because a watch keeps them.
@@ -232,16 +231,21 @@ impl<V: Clone + Send + Sync + 'static> SharedState<V> {
     async fn note_if_only_defaults(&self, stored: &Document) {
         let settings = self.settings();
         let mut defaults = settings.defaults_to_save().into_iter().chain([&settings.defaults]);
-        if defaults.any(|defaults| has_only_defaults(&stored.raw().entries, defaults.nested())) {
-            settings.sources[0].note_only_defaults().await;
+        if defaults.any(|defaults| has_only_defaults(&stored.raw().entries, defaults.nested()))
+            && let Some(file) = settings.sources[0].file()
+        {
+            file.note_only_defaults().await;
         }
     }
 
     /// Loads the document of a source. If its values are gone, waits and loads it again: somebody may be rewriting
     /// them. Many programs delete or truncate a file first.
-    async fn load_stored(&self, source: usize, load: Load) -> Result<Option<Document>> {
+    async fn load_stored(&self, source: usize, may_use_cache: bool) -> Result<Option<Document>> {
         let had_values = self.has_values(source);
-        let load = async || match load(&*self.settings().sources[source]).await {
+        let from = &self.settings().sources[source];
+        let start =
+            || from.store().filter(|_| !may_use_cache).map_or_else(|| from.load(), |store| store.load_uncached());
+        let load = async || match start().await {
             Err(error) if error.kind() == ErrorKind::NotFound => Ok(None),
             loaded => loaded.map(Some),
         };
@@ -265,7 +269,8 @@ impl<V: Clone + Send + Sync + 'static> SharedState<V> {
             return false;
         }
         let end = end_of_grace(if index == 0 { FIRST_SAVE_GRACE_PERIOD } else { FIRST_OVERLAY_GRACE_PERIOD });
-        let Ok(had_values) = end.run_within(source.had_values_recently()).await else { return true };
+        let asking = async { source.store()?.had_values_recently().await };
+        let Ok(had_values) = end.run_within(asking).await else { return true };
         // Defaults may be saved in the base.
         let must_wait = had_values.unwrap_or(index == 0);
         if must_wait {
@@ -297,48 +302,12 @@ impl<V: Clone + Send + Sync + 'static> SharedState<V> {
                 );
                 Ok(Some(defaults.clone().with_revision(revision)))
             }
-            Err(error) if error.kind() == ErrorKind::Conflict => self.load_stored(0, Source::load).await,
+            Err(error) if error.kind() == ErrorKind::Conflict => self.load_stored(0, /* may_use_cache */ true).await,
             Err(error) => {
                 log!(WARN, %error, name = self.settings().name, "the defaults could not be saved; they apply anyway");
                 Ok(None)
             }
         }
-    }
-
-    /// Saves the document only if nothing is stored, if the source supports that condition.
-    async fn save_new(&self, document: &Document) -> Result<i64> {
-        match self.settings().sources[0].save_if(document, 0).await {
-            Err(error) if error.kind() == ErrorKind::Unsupported => self.settings().sources[0].save(document).await,
-            saved => saved,
-        }
-    }
-
-    /// Saves the result of a patch, and returns it. Conflict if another document is stored by now.
-    pub(super) async fn save(&self, patch: &Patch) -> Result<Document> {
-        unnamed_file::check_write(self.settings(), patch)?;
-        // Saves go one at a time. A request for each that is outdated already would delay the one that can succeed.
-        let newest = self.layers().sources()[0].stored().cloned();
-        newest.map_or(Ok(()), |newest| patch.check_applies_to(&newest))?;
-        if let Some(saving) = self.settings().sources[0].edit(patch) {
-            return saving.await;
-        }
-        // The document was loaded when the patch was made.
-        let mut stored = {
-            let layers = self.layers();
-            let base = &layers.sources()[0];
-            base.stored().map(|raw| Document::from_raw((**raw).clone()).with_revision(base.revision()))
-        };
-        let document = patch.apply(stored.as_ref().map(Document::raw).as_deref())?;
-        if let Some(stored) = stored.take_if(|stored| document.has_same_value_and_text(&stored.raw())) {
-            return Ok(stored);
-        }
-        let document = Document::from_raw(document);
-        let saved = match stored.map(|stored| stored.revision()) {
-            None => self.save_new(&document).await,
-            Some(0) => self.settings().sources[0].save(&document).await,
-            Some(revision) => self.settings().sources[0].save_if(&document, revision).await,
-        };
-        saved.map(|revision| document.with_revision(revision))
     }
 }
 
