@@ -6,6 +6,7 @@ import sys
 from collections.abc import Iterator
 from pathlib import Path
 
+from .one_crate import joined
 from .rust_fields import field_types
 from .tools import CACHE, failure, run
 from .tree import BUILD, Tree
@@ -52,7 +53,7 @@ def _rustdoc(tree: Tree) -> Path:
         file.unlink(missing_ok=True)
         output = ["-Zunstable-options", "--output-format=json"]
         items = ["--document-private-items", "--document-hidden-items", "--cap-lints=allow"]
-        tree.cargo("rustdoc", "--package=gocore-etcd-core", "--lib", *output, "--", *items)
+        joined(tree).cargo("rustdoc", "--package=gocore-etcd-core", "--lib", *output, "--", *items)
         return file
 
     return tree.cached(f"rustdoc-{run('rustdoc', '--version').stdout.split()[1]}.json", build)
