@@ -1,6 +1,7 @@
 //! The settings of `gocore-etcd-core`: documents, their files, and the manager that merges them into a program's
-//! settings. Programs depend on that crate, which re-exports the items below as `gocore_etcd_core::config` and adds the
-//! source in etcd. The modules of this crate are internal, and can change in any release.
+//! settings. Programs depend on that crate, which has this one's re-exports and `duration` as
+//! `gocore_etcd_core::config`, and adds the source in etcd. The other modules are internal, and can change in any
+//! release.
 //!
 //! Nothing here knows etcd's protocol. Start with [`Source`], which loads and saves a [`Document`], and then follow a
 //! change as below.
@@ -9,7 +10,8 @@
 //! - `tree`: values, their names and paths; `document`, `lookup`: a whole tree, as programs see it
 //! - `yaml`: text to values and back; `de`, `ser`, `duration`: values to Rust types and back
 //! - `source`: the trait; `watched`: what differs between two documents of a watch
-//! - `file`: the source in a YAML, JSON or TOML file, or in a directory of secrets; `custom`: one in C, C++ or Python
+//! - `file`: the source in a YAML, JSON or TOML file, or in a directory of secrets
+//! - `custom`: a source that is written in C, C++ or Python; Rust programs implement [`Source`]
 //! - `edit`, `patch`, `created_map`: what a write changes in a stored document
 //! - `report`: what a manager tells its store about a document
 //! - `manager`: merges, validates, watches and writes
@@ -19,8 +21,9 @@
 //! *candidate* until the program accepts it. Then it is the *active* configuration.
 //!
 //! # How a changed file reaches a handler
-//! 1. The system reports a change in the file's directory (`file/notifications.rs`). `file/file_watch.rs` waits until
-//!    the writer has finished, reads the file on another thread, and returns the new document if it differs.
+//! 1. The system reports a change in the file's directory (`file/notifications.rs`); the file is also polled.
+//!    `FileWatch::next` (`file/file_watch.rs`) waits until the writer has finished, reads the file on another thread,
+//!    and returns the new document if it differs.
 //!
 //! The rest is the same for every source, and is below `manager/`. The task that `TypedEngine::start_watch`
 //! (`typed/typed_engine.rs`) has spawned runs it. C and Python use the same `Engine`, and do steps 4 and 5 and call the
@@ -28,8 +31,8 @@
 //!
 //! 2. `Watch::next` (`engine/sources_watch.rs`) waits for all sources, and gives the document to `Layers`
 //!    (`layers.rs`), which keeps the last one of each.
-//! 3. `Candidate::read` (`engine/candidate.rs`) merges the layers (`merge.rs`). The candidate has a generation, so a
-//!    slow read cannot replace a newer one.
+//! 3. The watch merges the layers (`merge.rs`). If the result is new, `Candidate::read` (`engine/candidate.rs`) makes a
+//!    candidate of it. That has a generation, so a slow read cannot replace a newer one.
 //! 4. `typed/typed_value.rs` gives the merged document to the program's type, through our deserializer (`../de.rs`).
 //!    That records what the type reads (`../de/trace.rs`), and masks values in its errors (`../de/mismatch.rs`). If an
 //!    error comes from the merge, as with an alias in another layer, `typed/conversion.rs` corrects the document and
@@ -38,8 +41,9 @@
 //!    configuration stays. At the start, `engine/last_accepted.rs` may offer an earlier one from the cache.
 //! 6. `Candidate::accept` makes it the active configuration (`engine/shared_state.rs`), which `get` returns without a
 //!    lock.
-//! 7. `engine/changes.rs` compares it with the one before: in Rust, what the type has read (`fields/reading.rs`). If
-//!    they differ, `TypedEngine::call_handlers` runs the handlers. Then `engine/reporting.rs` reports the result.
+//! 7. `TypedEngine::call_handlers` asks `engine/changes.rs` whether it differs from the one before: in Rust, in what
+//!    the type has read (`fields/reading.rs`). If so, it calls the handlers; async ones have tasks of their own
+//!    (`typed/handlers.rs`). Then `engine/reporting.rs` tells the sources in etcd the result.
 //!
 //! # Reads and writes
 //! A read (`Engine::read`) takes the place of steps 1 and 2. `engine/loading.rs` reads the environment variables, whose

@@ -3,7 +3,7 @@
 //! - `enums`: finds the enums of the defaults
 //! - `conversion`, `typed_value`: make a value of the layers
 //! - `handlers`: calls the program's handlers
-//! - `typed_engine`, `typed_changes`: validation, and the task that watches
+//! - `typed_engine`: validation, and the task that watches; `typed_changes`: changes that a program awaits
 //! - `builder`: the constructors and options
 
 pub(super) mod builder;

@@ -18,7 +18,7 @@ use crate::yaml::Place;
 pub enum Backend<'a> {
     /// A source of the program's own, which has only the methods of [`Source`].
     Plain,
-    /// One of the program's own that reads this one, as to decrypt it.
+    /// A source of the program's own that wraps the given one, for example to decrypt it.
     Reading(&'a dyn Source),
     /// A file, which people edit, or a directory of secrets.
     File(&'a dyn FileBackend),
