@@ -9,40 +9,11 @@ import pytest
 from gocore_etcd import DeadlineExceededError, FileSource, InvalidArgumentError, MalformedError, ReadOnlyError, config
 from support.app_settings import Settings
 
-SWITCHES = {"tls": {"verify": True}, "debug": False, "color": None, "timeout": 30}
 
-
-def test_null_for_a_default_of_true_is_refused_in_a_file(make_manager, config_dir):
-    config_dir.write("tls: {verify: null}")
-    with pytest.raises(MalformedError, match=r"tls\.verify: expected a boolean, found null"):
-        make_manager(SWITCHES).read()
-    assert make_manager(SWITCHES, overrides={"tls": {"verify": False}}).read()["tls"] == {"verify": False}
-    assert make_manager(SWITCHES).set("tls.verify", False)["tls"] == {"verify": False}
-    config_dir.write("{tls: null, debug: null, color: null, timeout: null}")
-    assert make_manager(SWITCHES).read() == dict.fromkeys(SWITCHES)
-
-
-def test_null_for_a_default_of_true_is_never_written(make_manager, source):
-    source.save({"timeout": 1})
-    settings = make_manager(SWITCHES, source=source)
-    for write in [
-        lambda: settings.set("tls.verify", None),
-        lambda: settings.set("tls", {"verify": None}),
-        lambda: settings.update(lambda newest: newest["tls"].update(verify=None)),
-    ]:
-        with pytest.raises(InvalidArgumentError, match=r"tls\.verify: expected a boolean"):
-            write()
-    assert source.load().nested() == {"timeout": 1}
-
-
-def test_a_null_that_is_in_etcd_is_read_and_blocks_no_write(make_manager, client, config_dir):
-    source = client.config_source("app")
-    source.save({"tls": {"verify": None}})
-    config_dir.write("tls: {verify: true}")
-    for settings in [make_manager(SWITCHES, source=source), make_manager(SWITCHES, overlays=[source])]:
-        assert settings.read()["tls"] == {"verify": None}
-        settings.set("timeout", 1)
-        assert settings.update(lambda newest: newest.update(debug=True))["tls"] == {"verify": None}
+def test_null_for_a_default_of_true_is_stored_and_read(make_manager, source):
+    defaults = {"color": True}
+    assert make_manager(defaults, source=source).set("color", None) == {"color": None}
+    assert make_manager(defaults, source=source).read() == {"color": None}
 
 
 def test_false_in_quotes_is_false_in_an_item_of_a_list(make_manager):

@@ -1,6 +1,5 @@
 //! Finds and explains probable mistakes in the layers of a configuration, for warnings and refusals. No I/O.
 
-pub(super) mod null_switches;
 pub(super) mod origins;
 pub(super) mod replaced_values;
 pub(super) mod similar_names;

@@ -313,7 +313,7 @@ impl Settings {
     }
 
     /// None if the program's type checks the values.
-    pub(super) fn kind_check(&self) -> Option<Check> {
+    fn kind_check(&self) -> Option<Check> {
         match () {
             () if self.is_typed => None,
             () if self.strict => Some(Check::Strict),

@@ -17,7 +17,7 @@ use crate::manager::layers::active::{ActiveConfig, READ, WRITE};
 use crate::manager::layers::source_state::SourceState;
 use crate::manager::layers::{Generation, Layers, Stack};
 use crate::manager::merge::{duplicates, with_key_spelling_of};
-use crate::manager::mistakes::{null_switches, origins, replaced_values, similar_names, split_names};
+use crate::manager::mistakes::{origins, replaced_values, similar_names, split_names};
 use crate::manager::write::attempt::Attempt;
 use crate::manager::write::created_maps::warn_of_removed_section;
 use crate::manager::write::upper_values::mask_mounted;
@@ -83,12 +83,7 @@ impl<V: Clone + Send + Sync + 'static> Candidate<V> {
     fn misread_values(&self) -> Option<String> {
         let settings = self.shared.settings();
         let merged = self.document.raw();
-        let written_null = |patch: &Patch| null_switches::refusal_of_write([patch.before(), &self.base], settings);
-        let reasons = [
-            settings.mismatches(&merged).refusal(),
-            null_switches::refusal(&merged, &self.stack, settings).or_else(|| written_null(self.patch.as_ref()?)),
-            replaced_values::refusal(&merged, &settings.names),
-        ];
+        let reasons = [settings.mismatches(&merged).refusal(), replaced_values::refusal(&merged, &settings.names)];
         reasons.into_iter().flatten().reduce(|all, next| format!("{all}; {next}"))
     }
 

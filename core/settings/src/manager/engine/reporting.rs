@@ -13,8 +13,8 @@ use super::shared_state::{Reporting, SharedState};
 use crate::manager::layers::{Generation, Layers};
 use crate::manager::merge::{duplicates, merge, with_key_spelling_of};
 use crate::manager::mistakes::origins::{layer_name, path_text, paths_in};
+use crate::manager::mistakes::similar_names;
 use crate::manager::mistakes::unused_names::UnusedNames;
-use crate::manager::mistakes::{null_switches, similar_names};
 use crate::report::{MAX_PATHS, Report, ReportState, Reporter, SourceProblem};
 use crate::tree::letter_case::Matching;
 use crate::tree::path::Path;
@@ -190,8 +190,7 @@ impl<V: Clone + Send + Sync + 'static> SharedState<V> {
             if paths.is_empty() {
                 paths = paths_where(&merged, &active.merged, &differs);
             }
-            let reason =
-                if self.settings().report_reasons { why.to_owned() } else { self.wrong_kinds(&merged, layers) };
+            let reason = if self.settings().report_reasons { why.to_owned() } else { self.wrong_kinds(&merged) };
             return Some((ReportState::Refused, paths, reason));
         }
         if merged != active.merged || reporting.is_handling(active.generation) {
@@ -204,9 +203,8 @@ impl<V: Clone + Send + Sync + 'static> SharedState<V> {
 
     /// The reason for refusing values of the wrong kind; empty if there are none. It names only kinds, and paths of the
     /// defaults. Other reasons may quote values.
-    fn wrong_kinds(&self, merged: &RawMap, layers: &Layers) -> String {
-        let null = || null_switches::refusal(merged, &self.stack(layers, &layers.base()), self.settings());
-        self.settings().mismatches(merged).refusal().or_else(null).unwrap_or_default()
+    fn wrong_kinds(&self, merged: &RawMap) -> String {
+        self.settings().mismatches(merged).refusal().unwrap_or_default()
     }
 
     /// The paths of a source's document for which the active configuration has no field, and the entries that differ

@@ -167,22 +167,6 @@ fn convert_quoted_booleans<'a>(value: &mut RawValue, default: &'a Value, index: 
     }
 }
 
-/// The paths at which `document` has null, and the default is true. Does not look into lists.
-pub(crate) fn nulls_for_true<'a>(document: &RawMap, defaults: &'a Map, index: &KeyIndex<'a>) -> Vec<Vec<String>> {
-    let mut paths = Vec::new();
-    for (field, key) in document.keys_for_fields(defaults, index) {
-        match (&document.entries[&key], &defaults[field]) {
-            (RawValue::Map(map), Value::Map(defaults)) if !map.is_overridden_by_null => {
-                let below = nulls_for_true(map, defaults, index).into_iter();
-                paths.extend(below.map(|keys| [vec![field.clone()], keys].concat()));
-            }
-            (value, Value::Bool(true)) if value.kind() == ValueKind::Null => paths.push(vec![field.clone()]),
-            _ => {}
-        }
-    }
-    paths
-}
-
 /// Without `strict`, maps in a list may have any fields: a rule of the defaults says nothing about other rules.
 fn default_of_items(defaults: &[Value], strict: bool) -> Value {
     match default_for_any_item(defaults) {

@@ -102,7 +102,7 @@ fn in_the_maps_of_a_list_only_true_and_false_in_quotes_are_converted() {
 }
 
 #[test]
-fn null_is_not_recommended_where_it_may_be_refused() {
+fn null_is_not_recommended_where_it_may_be_refused_or_taken_for_false() {
     let [defaults, blanks] =
         ["{port: 80, verify: true}", "{port: , verify: }"].map(|it| Document::from_yaml(it).unwrap());
     let advice = |check| -> Vec<_> {
