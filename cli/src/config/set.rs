@@ -2,7 +2,6 @@
 
 use gocore_etcd_core::config::Source;
 use gocore_etcd_core::config::engine::{Editor, PreviousValue, RawValue, Reports, Saved, SourceProblem, ValueKind};
-use gocore_etcd_core::escape::shell_word;
 use gocore_etcd_core::{Document, ErrorKind, EtcdSource, Result};
 
 use super::suggestion::Suggestions;
@@ -163,14 +162,8 @@ pub(super) async fn check_that_no_instance_keeps_values(
 }
 
 pub(super) async fn unset(source: &EtcdSource, suggest: &Suggestions, name: &str, path: &str) -> CliResult<Saved> {
-    let (saved, removed_map) = Editor(source).unset(path).await?;
-    if let Some(map) = removed_map {
-        let command = format!("{} {} '{{}}'", suggest.command("set", name), shell_word(&map));
-        print_message(&format!(
-            "{map} is removed too, because `set` had created it. If it is an optional section, it is off again; \
-             `{command}` switches it on"
-        ));
-    } else if let Some(map) = saved.emptied_map(path) {
+    let saved = Editor(source).unset(path).await?;
+    if let Some(map) = saved.emptied_map(path) {
         let command = suggest.unset(name, &map);
         print_message(&format!(
             "{map} stays as a map without values, which programs still read; `{command}` removes it"

@@ -12,7 +12,7 @@
 //! - `source`: the trait; `watched`: what differs between two documents of a watch
 //! - `file`: the source in a YAML, JSON or TOML file, or in a directory of secrets
 //! - `custom`: a source that is written in C, C++ or Python; Rust programs implement [`Source`]
-//! - `edit`, `patch`, `created_map`: what a write changes in a stored document
+//! - `edit`, `patch`: what a write changes in a stored document
 //! - `report`: what a manager tells its store about a document
 //! - `manager`: merges, validates, watches and writes
 //!
@@ -59,7 +59,6 @@
 #[macro_use]
 mod log;
 
-pub mod created_map;
 pub mod custom;
 mod de;
 pub mod document;

@@ -303,8 +303,7 @@ impl<T: DeserializeOwned + Send + Sync + 'static> Manager<T> {
     /// Removes one value from the base, so that its default applies. Otherwise as [`set`](Self::set). The items after
     /// a removed item move up. A setting that the base does not have is left as it is.
     ///
-    /// A map goes with its last value if `set` has created it. See "Empty maps" in `docs/reference/settings-rules.md`.
-    /// In etcd, finding that out takes up to two more requests for each map that becomes empty.
+    /// A map stays when its last value is removed. See "Empty maps" in `docs/reference/settings-rules.md`.
     ///
     /// # Errors
     /// Those of [`set`](Self::set). NotFound if neither the base nor the active configuration has this path.

@@ -37,8 +37,6 @@ pub struct Replacement {
     pub after: RawMap,
     /// For the history.
     pub message: String,
-    /// The keys of the map that has gone with its last value.
-    pub(crate) removed_map: Option<Vec<String>>,
 }
 
 impl Patch {

@@ -1,4 +1,4 @@
-"""What ``unset`` removes beside its value: the maps that ``set`` has created, and other spellings."""
+"""What ``unset`` removes beside its value: other spellings, but no map."""
 
 from dataclasses import dataclass, field
 
@@ -16,61 +16,25 @@ class Part:
 @dataclass
 class Shop:
     tls: Part | None = None
-    server: Part = field(default_factory=Part)
     data_source: Part = field(default_factory=Part)
-    tenants: dict[str, Part] = field(default_factory=dict)
-    workers: int = 1
 
 
-@pytest.mark.parametrize("text", ["# tenants\ntenants:\n  main:\n    port: 1\n", "tls: null\n"])
-def test_unset_undoes_a_set_and_warns_only_if_a_section_is_off_again(make_manager, config_dir, caplog, text):
-    config_dir.write(text)
-    settings = make_manager(Shop)
-    before = settings.read()
-    paths = ["tenants.trial.port", "server.port", "tls.port", "tls.max_conns"]
-    for path in paths:
-        settings.set(path, 5)
-    for path in paths:
-        settings.unset(path)
-    assert (settings.get(), config_dir.file.read_text()) == (before, text)
-    assert ['"tls" is off again' in message for message in caplog.messages] == [True]
-
-
-def test_a_map_that_was_written_on_purpose_stays(make_manager, config_dir):
-    settings = make_manager(Shop)
-    for confirm in [
-        lambda: settings.set("tls", {"port": 1}),
-        lambda: config_dir.write("tls: {port: 8443}"),
-        settings.reset,
-    ]:
-        settings.set("tls.port", 1)
-        confirm()
-        assert settings.unset("tls.port").tls == Part()
-        settings.unset("tls")
-
-
-@pytest.mark.parametrize("history", [False, True])
-def test_a_manager_remembers_its_set_unless_the_history_shows_a_later_save(make_manager, client, history):
-    settings = make_manager(Shop, source=client.config_source("app", history=history))
-    recording = client.config_source("app", history=True)
-    settings.set("tls.port", 1)
-    make_manager(Shop, source=recording).set("workers", 2)
-    assert settings.unset("tls.port").tls is None
-    settings.set("tls.port", 1)
-    recording.save({"tls": {"port": 1}, "workers": 3})
+def test_a_section_stays_on_without_its_last_value(make_manager, source):
+    source.save({})
+    settings = make_manager(Shop, source=source)
+    settings.set("tls.port", 8443)
     assert settings.unset("tls.port").tls == Part()
+    assert settings.unset("tls").tls is None
 
 
-@pytest.mark.parametrize(("history", "left"), [(True, None), (False, Part())])
-def test_only_the_history_tells_of_the_set_of_another_manager(make_manager, client, history, left):
-    make_manager(Shop, source=client.config_source("app", history=history)).set("tls.port", 1)
-    assert make_manager(Shop, source=client.config_source("app")).unset("tls.port").tls == left
+def test_a_required_map_stays_without_its_last_entry(make_manager, client):
+    @dataclass
+    class Guard:
+        blocked: dict[str, bool]
 
-
-def test_the_maps_of_a_default_list_stay(make_manager, client):
-    settings = make_manager({"servers": [{"tls": {"port": 1}}]}, source=client.config_source("app", history=True))
-    settings.set("servers.0.tls.port", 2)
-    assert settings.unset("servers.0.tls.port") == {"servers": [{"tls": {}}]}
+    source = client.config_source("app", history=True)
+    make_manager(Guard, source=source).set("blocked.eve", True)
+    assert make_manager(Guard, source=source).unset("blocked.eve") == Guard({})
 
 
 def test_unset_of_a_spelling_that_is_not_read_removes_only_that(make_manager, client):

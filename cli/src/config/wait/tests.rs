@@ -30,7 +30,7 @@ async fn an_instance_that_ends_between_a_save_and_its_response_ran_at_the_save()
 
     drop(ends_before);
     until_reports(1).await;
-    let (saved, _) = Editor(&source).unset("limit").await.unwrap();
+    let saved = Editor(&source).unset("limit").await.unwrap();
     drop(ends_after);
     let late_response = async {
         while waiter.live.reports.iter().any(|report| !report.ended) {

@@ -134,13 +134,12 @@ async fn a_byte_order_mark_names_the_encoding_of_a_value() {
 async fn unset_names_the_outermost_map_that_it_has_emptied_with_the_command_that_removes_it() {
     let shell = Shell::open().await;
     for path in ["limits.default", "limits.r&d.eu.a", "limits.r&d.eu.b", "port"] {
-        // So nothing shows that `set` has created the maps.
-        shell.config(&["set", "shop", path, "1", "--no-history"], 0).await;
+        shell.config(&["set", "shop", path, "1"], 0).await;
     }
     for path in ["port", "limits.r&d.eu.a"] {
-        assert_eq!(shell.config(&["unset", "shop", path, "--no-history"], 0).await.err, "");
+        assert_eq!(shell.config(&["unset", "shop", path], 0).await.err, "");
     }
-    let said = shell.config(&["unset", "shop", "limits.r&d.eu.b", "--no-history"], 0).await.err;
+    let said = shell.config(&["unset", "shop", "limits.r&d.eu.b"], 0).await.err;
     assert!(said.contains("limits.r&d stays"), "{said}");
     paste(&shell, between(&said, "; `", "` removes it")).await;
     assert_eq!(shell.config(&["get", "shop", "--json"], 0).await.json(), json!({"limits": {"default": 1}}));

@@ -1,4 +1,4 @@
-//! `set` with several values, its dry run, and the maps that `unset` takes back.
+//! `set` with several values, and its dry run.
 
 use serde_json::{Value, json};
 
@@ -58,40 +58,6 @@ async fn a_dry_run_and_two_versions_show_their_difference() {
     shell.config(&["diff", "app", "--from", "2", "--version", "2"], 0).await;
     shell.config(&["diff", "app", "--from", "9", "--version", "2"], 66).await;
     assert!(shell.config(&["diff", "app", "app.yaml", "--from", "1"], 64).await.err.contains("cannot be used with"));
-}
-
-#[tokio::test]
-async fn unset_takes_back_only_the_maps_that_set_has_created() {
-    let (shell, file) = (Shell::open().await, tempfile::NamedTempFile::new().unwrap());
-    std::fs::write(&file, "{tls: {port: 1}, workers: 2}").unwrap();
-    let import = format!("import {}", file.path().display());
-    let ways: [(&[&str], _); 14] = [
-        (&["set tls.port 1", "unset tls.port"], json!({})),
-        (&["set a 1", "set tls.port=1 tls.b.c=2", "unset tls.port", "set a 2", "unset tls.b.c"], json!({"a": 2})),
-        (&["set tls null", "set tls.port 1", "unset tls.port"], json!({"tls": null})),
-        (&["set tls {}", "set tls.b.c 1", "unset tls.b.c"], json!({"tls": {}})),
-        (&["set l [{}]", "set l.0.tls.port 1", "unset l.0.tls.port"], json!({"l": [{}]})),
-        // These maps stay.
-        (&[r#"set tls {"port":1}"#, "unset tls.port"], json!({"tls": {}})),
-        (&["set tls {}", "set tls.port 1", "unset tls.port"], json!({"tls": {}})),
-        (&["set a=1 TLS={} tls.port=1", "unset tls.port"], json!({"a": 1, "TLS": {}})),
-        (&["set tls.port 2", r#"set tls {"port":1}"#, "unset tls.port"], json!({"tls": {}})),
-        (&["set tls.port 1", &import, "unset tls.port"], json!({"tls": {}, "workers": 2})),
-        (&["set tls.port 1 --no-history", "unset tls.port"], json!({"tls": {}})),
-        (&["set tls.port 1 --no-history", "set a 1", "unset tls.port"], json!({"a": 1, "tls": {}})),
-        (&["set l []", "set l.0.port 1", "unset l.0.port"], json!({"l": [{}]})),
-        (&[r#"set l [{},{"tls":{"port":1}}]"#, "unset l.0", "unset l.0.tls.port"], json!({"l": [{"tls": {}}]})),
-    ];
-    for (at, (steps, expected)) in ways.into_iter().enumerate() {
-        let (name, mut messages) = (format!("app{at}"), String::new());
-        for step in steps {
-            let mut words: Vec<_> = step.split(' ').collect();
-            words.insert(1, &name);
-            messages = shell.config(&words, 0).await.err;
-        }
-        assert_eq!(stored(&shell, &name).await, expected, "{steps:?}");
-        assert_eq!(messages.contains("is removed too"), at < 5, "{steps:?}: {messages}");
-    }
 }
 
 #[tokio::test]

@@ -3,14 +3,12 @@
 //! - `assignment`, `dotted_keys`: what `set` and `unset` change
 //! - `section`, `unknown_fields`: what `set` leaves alone if its value is a changed copy of a section
 //! - `inference`, `upper_values`: what `update` changes, without the secrets of other layers
-//! - `created_maps`: the maps that `unset` takes back
 //! - `unnamed_file`: writes that cannot be meant for the file of the current directory
 //! - `turns`: lets the writes of one manager take turns
 //! - `attempt`: what a write keeps between its steps
 
 pub(super) mod assignment;
 pub(super) mod attempt;
-pub(super) mod created_maps;
 mod dotted_keys;
 pub(super) mod inference;
 pub(super) mod section;

@@ -7,7 +7,6 @@ use common::error::{Error, Result};
 use futures_util::future::BoxFuture;
 
 use super::Source;
-use crate::created_map::CreatedMap;
 use crate::document::Document;
 use crate::patch::Patch;
 use crate::report::Reporter;
@@ -87,10 +86,6 @@ pub trait StoreBackend: Managed {
 
     /// After a load has found no document: whether one was stored shortly before. None if the store cannot tell.
     fn had_values_recently(&self) -> BoxFuture<'_, Option<bool>>;
-
-    /// The map at these keys of the document that was loaded last, if `set` has created it. `own` is what the caller
-    /// remembers, which a history may contradict.
-    fn created_map(&self, keys: Vec<String>, own: Option<CreatedMap>) -> BoxFuture<'_, Option<CreatedMap>>;
 
     /// Refuses a message that this source cannot record with a save.
     fn check_message(&self, op: &'static str, message: &str) -> Result<()>;

@@ -3,7 +3,6 @@
 use std::sync::Arc;
 
 use futures_util::future::{BoxFuture, FutureExt};
-use settings::created_map::CreatedMap;
 use settings::document::Document;
 use settings::patch::Patch;
 use settings::report::Reporter;
@@ -63,10 +62,6 @@ impl StoreBackend for EtcdSource {
             recent_values::had_values(&self.kv("config.load"), &self.prefix, revision).await.ok()
         }
         .boxed()
-    }
-
-    fn created_map(&self, keys: Vec<String>, own: Option<CreatedMap>) -> BoxFuture<'_, Option<CreatedMap>> {
-        async move { self.map_created_by_set(&self.kv("config.unset"), &self.known.get()?, keys, own).await }.boxed()
     }
 
     fn check_message(&self, op: &'static str, message: &str) -> Result<()> {

@@ -2,8 +2,7 @@
 //!
 //! `copy.rs` converts the stored keys to one value, and `log.rs` decides what a save adds and prunes; neither does I/O.
 //! `record.rs` saves, `conditions.rs` has the saves that depend on a version, and `target.rs` reads what
-//! a rollback stores. `created_maps.rs` tells `unset` which maps come from a `set`.
-//! docs/reference/storage-format.md has the format.
+//! a rollback stores. docs/reference/storage-format.md has the format.
 //!
 //! Each version has an entry in the log, with its metadata, and a copy of the keys and values that were stored.
 
@@ -27,7 +26,6 @@ pub use self::target::{RollbackAdvice, RollbackTarget};
 
 mod conditions;
 mod copy;
-mod created_maps;
 mod keys;
 mod log;
 mod record;

@@ -19,7 +19,6 @@ use crate::manager::layers::{Generation, Layers, Stack};
 use crate::manager::merge::{duplicates, with_key_spelling_of};
 use crate::manager::mistakes::{origins, replaced_values, similar_names, split_names};
 use crate::manager::write::attempt::Attempt;
-use crate::manager::write::created_maps::warn_of_removed_section;
 use crate::manager::write::upper_values::mask_mounted;
 use crate::patch::Patch;
 use crate::tree::letter_case::Matching;
@@ -198,10 +197,6 @@ impl<V: Clone + Send + Sync + 'static> Candidate<V> {
                 let saving = shared.lock_for_saving().await;
                 let version = shared.layers().sources()[0].version();
                 let mut saved = shared.save(patch).await.map_err(|error| error.with_op(patch.op()))?;
-                if let Patch::Exact(change) = patch {
-                    shared.created_maps().record(change, &base, saved.revision());
-                    warn_of_removed_section(shared.settings(), change, document.nested());
-                }
                 // Later merges must see the document as it will be read back. If nothing was saved, `saved` is that
                 // already, and may have newer names from the watch.
                 if base.is_from_etcd && !Arc::ptr_eq(&base, patch.before()) {

@@ -14,7 +14,6 @@ use tokio::sync::watch;
 use crate::manager::layers::active::ActiveConfig;
 use crate::manager::layers::{Generation, Layers, Stack};
 use crate::manager::setup::Settings;
-use crate::manager::write::created_maps::CreatedMaps;
 use crate::manager::write::turns::Turns;
 use crate::manager::write::upper_values::FormerValues;
 use crate::source::Approval;
@@ -32,7 +31,6 @@ pub(crate) struct SharedState<V> {
     pub(super) activations: AtomicU64,
     /// Values that came from an overlay before it changed. A configuration that the program got earlier still has them.
     former_values: Mutex<FormerValues>,
-    created_maps: Mutex<CreatedMaps>,
     /// Signals that the active configuration has changed.
     updates: watch::Sender<()>,
     /// Locked while a document is saved, so that the last saved document is also the active one.
@@ -78,7 +76,6 @@ impl<V: Clone> SharedState<V> {
             active: ArcSwap::from_pointee(active),
             activations: 1.into(),
             former_values: Mutex::default(),
-            created_maps: Mutex::default(),
             updates: watch::Sender::new(()),
             saving: tokio::sync::Mutex::default(),
             writes: Turns::default(),
@@ -95,10 +92,6 @@ impl<V: Clone> SharedState<V> {
 
     pub(super) fn former_values(&self) -> MutexGuard<'_, FormerValues> {
         locked(&self.former_values)
-    }
-
-    pub(super) fn created_maps(&self) -> MutexGuard<'_, CreatedMaps> {
-        locked(&self.created_maps)
     }
 
     pub(super) fn active(&self) -> Arc<ActiveConfig<V>> {
@@ -179,7 +172,6 @@ impl<V: Clone> SharedState<V> {
         let mut layers = self.layers();
         let defaults = ActiveConfig::of_defaults(layers.reset(), &self.settings, self.default_value.clone());
         *self.former_values() = FormerValues::default();
-        *self.created_maps() = CreatedMaps::default();
         self.active.store(Arc::new(defaults));
         self.activations.fetch_add(1, Ordering::Release);
         self.updates.send_replace(());

@@ -7,12 +7,9 @@ mod aliases;
 
 use std::sync::Arc;
 
-use futures_util::FutureExt;
-
 use super::candidate::Candidate;
 use super::loading::Purpose;
 use super::{Engine, Snapshot};
-use crate::created_map::CreatedMap;
 use crate::document::Document;
 use crate::edit::{Edit, Written};
 use crate::manager::layers::active::WRITE;
@@ -139,8 +136,6 @@ impl<V: Clone + Send + Sync + 'static> Engine<V> {
     /// The configuration that would be active after an assignment.
     async fn assigned(&self, assignment: &Assignment) -> Result<Candidate<V>> {
         self.load_for_write(assignment.op()).await?;
-        let loaded = self.0.layers().base();
-        let created = Box::pin(self.emptied_created_map(assignment, &loaded)).await;
         let (settings, active) = (self.settings(), self.0.active());
         // The lock keeps a watch from replacing the base in between.
         let mut layers = self.0.layers();
@@ -148,10 +143,7 @@ impl<V: Clone + Send + Sync + 'static> Engine<V> {
         let stored = base.stored().cloned().unwrap_or_default();
         let upper = || layers.merged_above(0, &active.merged, &settings.overrides.raw()).to_plain_map();
         let to_store = section::to_store(assignment, settings, &active, &stored, upper, &self.0.former_values())?;
-        // Whoever has saved meanwhile may have written the map on purpose.
-        let created = created.filter(|_| stored == loaded);
-        let mut change = to_store.replacement(settings, active.fields(), stored, base.revision())?;
-        change.removed_map = created.and_then(|map| map.take_back(&mut change.after));
+        let change = to_store.replacement(settings, active.fields(), stored, base.revision())?;
         // Removing a value from nothing creates no document.
         let is_needless = base.stored().is_none() && change.after.entries.is_empty();
         let candidate = match is_needless {
@@ -169,19 +161,6 @@ impl<V: Clone + Send + Sync + 'static> Engine<V> {
                 Document::from_raw(unhidden)
             });
         candidate.with_unmerged(unhidden.or(as_given))
-    }
-
-    /// The map of `stored` that an `unset` empties, if a `set` of this manager or of the base's history has created it.
-    async fn emptied_created_map(&self, assignment: &Assignment, stored: &RawMap) -> Option<CreatedMap> {
-        let keys = assignment.removed_keys(stored, &self.settings().names)?;
-        let lookup = |map: Vec<String>| {
-            let own = self.0.created_maps().get(&map, stored);
-            match self.settings().sources[0].store() {
-                Some(store) => store.created_map(map, own),
-                None => async { own }.boxed(),
-            }
-        };
-        CreatedMap::around(stored, &keys, lookup).await
     }
 
     /// What the program has changed in `snapshot`.

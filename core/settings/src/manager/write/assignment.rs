@@ -64,12 +64,6 @@ impl Assignment {
         }
     }
 
-    /// The keys of the value that this removes from a document.
-    pub(crate) fn removed_keys(&self, document: &RawMap, names: &Names) -> Option<Vec<String>> {
-        let path = self.value.is_none().then(|| Path::parse_for(&self.path, &document.entries, names))?;
-        path.find(&document.entries, names).map(|(keys, _)| keys)
-    }
-
     /// The change of `before`, the document of the base. `active` is the program's configuration.
     ///
     /// # Errors
@@ -91,7 +85,7 @@ impl Assignment {
         };
         let replacement = |path, after| {
             let (before, message) = (Arc::clone(&before), self.message.clone());
-            Replacement { op, path, before, revision, after, message, removed_map: None }
+            Replacement { op, path, before, revision, after, message }
         };
         if self.value.is_none()
             && let Some(copy) = unread_in(&before).into_iter().find(|copy| copy.is_named_by(&self.path))
