@@ -36,7 +36,7 @@ use super::ser::ToValue;
 use common::error::{Error, Result};
 
 pub use self::engine::candidate::Candidate;
-pub use self::engine::changes::{Change, Changes, LazyDocument, Retry};
+pub use self::engine::changes::{Change, Changes, LazyDocument};
 pub use self::engine::reporting::ReportGuard;
 pub use self::engine::sources_watch::Watch;
 pub use self::engine::steps::Step;
@@ -395,9 +395,6 @@ impl<T: DeserializeOwned + Send + Sync + 'static> Manager<T> {
     /// called one at a time, on the task that has read or written the configuration, or on one that is already calling
     /// handlers. They must return quickly. After a panic in a handler, the other handlers are still called, and the
     /// configuration stays active. [`on_error`](Self::on_error) and [`last_error`](Self::last_error) report the panic.
-    ///
-    /// If the next change leaves a value of the failed one, that handler is then called once more, with the
-    /// configuration from before the panic as the old one.
     pub fn on_change(&self, handler: impl Fn(&T, &T) + Send + Sync + 'static) {
         if let Ok(engine) = self.engine() {
             engine.on_change(handler);

@@ -1,10 +1,7 @@
-//! A change handler that has failed gets that change again, and one that awaits holds the report back.
-
-use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
+//! A change handler that has failed gets each change once, and one that awaits holds the report back.
 
 use gocore_etcd_core::config::Manager;
-use gocore_etcd_core::config::engine::{Engine, ReportState, Reports, Setup};
+use gocore_etcd_core::config::engine::{ReportState, Reports};
 use gocore_etcd_tests::fixtures::client_of;
 use gocore_etcd_tests::{Server, eventually};
 use tokio::sync::{mpsc, oneshot};
@@ -12,46 +9,20 @@ use tokio::time::timeout;
 
 use crate::fixtures::{Directory, Settings, WAIT_TIMEOUT, manager, settings};
 
-/// Adds a handler that records the hosts of its calls, and panics at a change to a host that is down while `fails`.
-fn reconnecting(manager: &Manager<Settings>, fails: &Arc<AtomicBool>) -> impl Fn() -> Vec<String> + use<> {
-    let (sender, calls) = std::sync::mpsc::channel();
-    let fails = Arc::clone(fails);
-    manager.on_change(move |old, new| {
-        sender.send(format!("{} -> {}", old.host, new.host)).expect("the test runs");
-        assert!(old.host == new.host || new.host != "down" || !fails.load(Ordering::Relaxed));
-    });
-    move || calls.try_iter().collect()
-}
-
 #[tokio::test]
-async fn only_the_handler_that_has_panicked_gets_the_change_again_until_it_succeeds() {
-    let (directory, fails) = (Directory::with("{}"), Arc::new(AtomicBool::new(true)));
-    let manager = manager(settings("a", 80)).path(directory.path());
-    let (failing, other) = (reconnecting(&manager, &fails), reconnecting(&manager, &Arc::default()));
-    manager.set("host", "down").await.expect("set");
-    assert_eq!(failing(), ["a -> down"]);
-    for (port, is_down) in [(81, true), (82, false)] {
-        fails.store(is_down, Ordering::Relaxed);
-        manager.set("server.port", port).await.expect("set");
-        assert_eq!(failing(), ["down -> down", "a -> down"]);
-        assert_eq!(manager.last_error().is_some(), is_down);
-    }
-    manager.set("server.port", 83).await.expect("set");
-    assert_eq!(failing(), ["down -> down"]);
-    assert_eq!(other(), ["a -> down", "down -> down", "down -> down", "down -> down"]);
-}
-
-#[tokio::test]
-async fn a_rollback_or_a_correction_calls_a_handler_that_has_panicked_once() {
+async fn a_handler_that_has_panicked_gets_each_change_once() {
     let directory = Directory::with("{}");
     let manager = manager(settings("a", 80)).path(directory.path());
-    let calls = reconnecting(&manager, &Arc::new(AtomicBool::new(true)));
-    for host in ["down", "a", "down", "b"] {
-        manager.set("host", host).await.expect("set");
-    }
+    let (sender, calls) = std::sync::mpsc::channel();
+    manager.on_change(move |old, new| {
+        sender.send(format!("{} -> {}", old.host, new.host)).expect("the test runs");
+        assert_eq!(old.host, new.host);
+    });
+    manager.set("host", "down").await.expect("set");
+    assert!(manager.last_error().is_some());
     manager.set("server.port", 81).await.expect("set");
-    assert_eq!(calls(), ["a -> down", "down -> a", "a -> down", "down -> b", "b -> b"]);
     assert!(manager.last_error().is_none());
+    assert_eq!(calls.try_iter().collect::<Vec<_>>(), ["a -> down", "down -> down"]);
 }
 
 /// The hosts of a call, and what lets it end, with the reason of its failure if it has one.
@@ -74,7 +45,7 @@ async fn next(calls: &mut mpsc::UnboundedReceiver<Call>, hosts: &str) -> oneshot
 }
 
 #[tokio::test]
-async fn a_report_waits_for_a_handler_that_awaits_and_for_its_second_call() {
+async fn a_report_waits_for_a_handler_that_awaits() {
     let server = Server::plain().await;
     let source = client_of(&server).await.config_source("app").expect("a source");
     let manager = manager(settings("a", 80)).source(source.clone()).report(true);
@@ -91,36 +62,12 @@ async fn a_report_waits_for_a_handler_that_awaits_and_for_its_second_call() {
     assert!(manager.last_error().expect("a failure").to_string().contains("no route"));
 
     manager.set("server.port", 81).await.expect("set");
-    next(&mut calls, "down -> down").await.send(None).expect("it waits");
-    let retry = next(&mut calls, "a -> down").await;
+    let running = next(&mut calls, "down -> down").await;
     // A report that did not wait would be written meanwhile.
     tokio::time::sleep(std::time::Duration::from_millis(200)).await;
     assert_eq!(state().await, ReportState::Failed);
-    retry.send(None).expect("it waits");
+    running.send(None).expect("it waits");
     until(ReportState::Applied).await;
-}
-
-#[tokio::test]
-async fn a_failure_is_not_lost_to_a_change_that_is_undone_before_the_handler_gets_it() {
-    let directory = Directory::with("{}");
-    let setup = Setup { name: "app".into(), path: Some(directory.path()), ..Setup::default() };
-    let engine = Engine::new(setup, String::new()).expect("an engine");
-    let mut changes = engine.changes();
-    let activate = async |yaml: &str| {
-        directory.write(yaml);
-        let candidate = engine.read().await.expect("read");
-        let document = candidate.document().clone();
-        engine.accept(candidate, document, yaml.to_owned()).await.expect("accept");
-    };
-    activate("host: down").await;
-    changes.try_next().expect("a change").retry.request();
-    engine.handler_failed("no route");
-    activate("host: down").await;
-    assert!(changes.try_next().is_none(), "a read is no change");
-    activate("{host: down, port: 1}").await;
-    activate("host: down").await;
-    let retry = changes.try_next().expect("the failed change");
-    assert_eq!([retry.old, retry.new], ["", "host: down"]);
 }
 
 #[tokio::test]

@@ -271,25 +271,6 @@ static void another_spelling_of_a_number_is_a_change()
     CHECK(versions.nth(0) == "1.10");
 }
 
-static void a_handler_that_has_thrown_gets_that_change_again()
-{
-    const Directory directory;
-    const auto manager = etcd::ConfigManager::create(settings_of(directory));
-    Recorder<std::string> old_settings;
-    Recorder<etcd::Error> problems;
-    const auto errors = manager.on_error([&](const etcd::Error &problem) { problems.add(problem); });
-    const auto changes = manager.on_change([&](std::string_view old, std::string_view now) {
-        old_settings.add(std::string(old));
-        if (now == R"({"host":"b","port":80})")
-            throw std::runtime_error("cannot connect");
-    });
-    manager.set("host", "b");
-    problems.nth(0);
-    manager.set("port", 81);
-    CHECK(old_settings.nth(1) == R"({"host":"b","port":80})");
-    CHECK(old_settings.nth(2) == R"({"host":"a","port":80})");
-}
-
 struct Switches {
     std::optional<bool> verify = true;
     int port = 80;
@@ -433,7 +414,6 @@ int main(int argc, char **argv)
     one_value_is_set_repaired_and_removed();
     an_update_fails_if_its_function_throws();
     another_spelling_of_a_number_is_a_change();
-    a_handler_that_has_thrown_gets_that_change_again();
     a_struct_decides_where_null_is_allowed();
     an_override_for_a_string_stays_as_it_was_written();
     test_async_calls();

@@ -6,11 +6,9 @@ use super::Generation;
 use crate::document::Document;
 use crate::manager::fields::reading::Reading;
 use crate::manager::setup::{RustType, Settings};
-use crate::tree::change::difference;
 use crate::tree::declared_names::Names;
-use crate::tree::path::value_at;
 use crate::tree::raw_value::RawMap;
-use crate::tree::value::{Map, Value};
+use crate::tree::value::Map;
 
 /// The names of the operations in errors.
 pub(crate) const READ: &str = "config.read";
@@ -64,18 +62,6 @@ impl<V> ActiveConfig<V> {
             (None, None) => self.document != other.document || self.unwritten != other.unwritten,
             (own, other) => own.as_ref().map(|it| &it.values) != other.as_ref().map(|it| &it.values),
         }
-    }
-
-    /// Whether this still has a part of the change from `before` to `after`. A list may have that in some of its items.
-    pub(crate) fn keeps_change(&self, before: &Self, after: &Self) -> bool {
-        let [before, after, now] = [before, after, self]
-            .map(|it| [it.reading.as_ref().map_or(&*it.document, |reading| &reading.values), &it.unwritten]);
-        before.into_iter().zip(after).zip(now).any(|((before, after), now)| {
-            difference(before, after).iter().any(|change| match value_at(now, &change.path) {
-                list @ Some(Value::List(_)) => list != value_at(before, &change.path),
-                value => value == change.value.as_ref(),
-            })
-        })
     }
 
     /// A document with the names that the program's type knows.

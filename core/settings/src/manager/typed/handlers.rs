@@ -8,16 +8,16 @@ use futures_util::FutureExt;
 use tokio::sync::watch;
 use tokio_util::sync::DropGuard;
 
-use crate::manager::engine::changes::{BeforeFailure, Change, Changes};
+use crate::manager::engine::changes::Changes;
 use common::error::{Error, panic_message};
 
 /// None until a configuration without defaults is loaded, and after its reset.
 pub(super) type Active<T> = Option<Arc<T>>;
 pub(super) type ErrorHandler = Arc<dyn Fn(&Error) + Send + Sync>;
-type ChangeFunction<T> = Box<dyn Fn(&T, &T) + Send + Sync>;
+type ChangeHandler<T> = Arc<dyn Fn(&T, &T) + Send + Sync>;
 
 pub(super) struct Handlers<T> {
-    pub(super) change: Vec<Arc<ChangeHandler<T>>>,
+    pub(super) change: Vec<ChangeHandler<T>>,
     /// Ends the tasks of the handlers that await.
     pub(super) tasks: Vec<DropGuard>,
     pub(super) error: Vec<ErrorHandler>,
@@ -31,33 +31,6 @@ impl<T> Handlers<T> {
     pub(super) fn none(initial: Active<T>) -> Self {
         let latest = watch::Sender::new(initial.clone());
         Self { change: Vec::new(), tasks: Vec::new(), error: Vec::new(), initial, latest }
-    }
-}
-
-/// A handler that does not await. All of these share one listener, so each keeps its own failure.
-pub(super) struct ChangeHandler<T> {
-    function: ChangeFunction<T>,
-    before_failure: BeforeFailure<Active<T>>,
-}
-
-impl<T> ChangeHandler<T> {
-    pub(super) fn new(function: ChangeFunction<T>) -> Self {
-        Self { function, before_failure: BeforeFailure::default() }
-    }
-
-    /// Calls it for a change, and again for what it has missed before. `failed` gets the reason of each panic.
-    pub(super) fn call(&self, change: &Change<Active<T>>, initial: &Active<T>, failed: impl Fn(&str)) {
-        let [old, new] = change.documents.each_ref().map(|document| &document.0);
-        let before_failure = self.before_failure.take_for_retry(old, new);
-        for old in [old].into_iter().chain(&before_failure) {
-            let (Some(old_value), Some(new_value)) = (old.value.as_ref().or(initial.as_ref()), &new.value) else {
-                continue;
-            };
-            if let Some(message) = call_catching_panic(|| (self.function)(old_value, new_value)) {
-                self.before_failure.record(old);
-                failed(&format!("it panicked: {message}"));
-            }
-        }
     }
 }
 
@@ -77,7 +50,6 @@ pub(super) async fn run_async<T: Send + Sync + 'static, F>(
             Ok(Err(error)) => error.to_string(),
             Err(panic) => format!("it panicked: {}", panic_message(&*panic)),
         };
-        change.retry.request();
         failed(&why);
     }
 }

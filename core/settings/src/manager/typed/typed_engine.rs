@@ -9,7 +9,7 @@ use serde::de::DeserializeOwned;
 use tokio_util::sync::{CancellationToken, DropGuard};
 
 use super::enums::{self, Enums};
-use super::handlers::{self, Active, ChangeHandler, ErrorHandler, Handlers, call_catching_panic};
+use super::handlers::{self, Active, ErrorHandler, Handlers, call_catching_panic};
 use super::typed_changes::ManagerChanges;
 use super::typed_value::{self, Converted, Defaults, Refusal};
 use crate::document::Document;
@@ -215,7 +215,7 @@ impl<T: DeserializeOwned + Send + Sync + 'static> TypedEngine<T> {
     }
 
     pub(crate) fn on_change(&self, handler: impl Fn(&T, &T) + Send + Sync + 'static) {
-        locked(&self.handlers).change.push(Arc::new(ChangeHandler::new(Box::new(handler))));
+        locked(&self.handlers).change.push(Arc::new(handler));
     }
 
     pub(crate) fn on_change_async<F>(self: &Arc<Self>, handler: impl FnMut(Arc<T>, Arc<T>) -> F + Send + 'static)
@@ -256,8 +256,11 @@ impl<T: DeserializeOwned + Send + Sync + 'static> TypedEngine<T> {
                     handlers.latest.send_replace(change.new.clone());
                     (handlers.change.clone(), handlers.initial.clone())
                 };
+                let (Some(old), Some(new)) = (change.old.as_ref().or(initial.as_ref()), &change.new) else { continue };
                 for handler in handlers {
-                    handler.call(&change, &initial, |why| self.report(&self.engine.handler_failed(why)));
+                    if let Some(message) = call_catching_panic(|| handler(old, new)) {
+                        self.report(&self.engine.handler_failed(&format!("it panicked: {message}")));
+                    }
                 }
             }
             let mut stored_changes = locked(&self.changes);
