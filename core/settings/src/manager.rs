@@ -278,7 +278,7 @@ impl<T: DeserializeOwned + Send + Sync + 'static> Manager<T> {
     /// - InvalidArgument: the result was refused, the path leads into a scalar or beyond the end of a list, or a
     ///   section has a higher layer's secret at another path.
     /// - ReadOnly without [`path`](Self::path) and [`source`](Self::source): beside an overlay in etcd, unless the manager
-    ///   [saves its defaults](Self::save_defaults), and if the file has values but no field of `T`.
+    ///   [saves its defaults](Self::save_defaults).
     /// - Conflict after 100 attempts in which others have saved first.
     /// - NotFound while a watch keeps the values of a deleted base. Store it again, or [`read`](Self::read) first.
     /// - The errors of the base. Malformed if it is not valid YAML.

@@ -96,18 +96,11 @@ def test_a_write_beside_an_overlay_in_etcd_needs_a_named_file(client, config_dir
         assert unnamed.read() == {"port": port}
 
 
-def test_an_unnamed_file_is_written_unless_it_has_no_field_of_the_type(config_dir, monkeypatch):
+def test_an_unnamed_file_is_written_also_if_it_has_no_field_of_the_type(config_dir, monkeypatch):
     monkeypatch.chdir(config_dir.path)
+    config_dir.write("version: 1\n")
     assert config.Manager("app", Settings).set("ratio", 2).ratio == 2
-    config_dir.write("kind: Deployment\n")
-    typed = config.Manager("app", Settings)
-    assert typed.read() == Settings()
-    with pytest.raises(ReadOnlyError, match="none of this program's settings"):
-        typed.set("ratio", 2)
-    assert config_dir.file.read_text() == "kind: Deployment\n"
-    # Without a type, any name may be the program's.
-    config.Manager("app", {"ratio": 1}).set("ratio", 2)
-    assert typed.set("max_size", 3) == Settings(max_size=3, ratio=2)
+    assert FileSource(config_dir.path, "app").load().nested() == {"version": 1, "ratio": 2}
 
 
 def test_a_set_with_a_short_timeout_does_not_spend_it_behind_a_slow_update(make_manager):
