@@ -49,16 +49,14 @@ VALUES = {"banner": " Big sale ", "hosts": "a,b", "groups": {"night shift": "x"}
 @pytest.mark.parametrize(
     "verdict",
     [
-        ("hosts", "hush is unknown"),
-        {"hosts": ["hush is unknown"]},
-        {"groups": {"a": "hush is unknown"}},
-        {"hush is unknown"},
-        frozenset({"hush is unknown"}),
-        (ValueError(),),
-        {"hosts": KeyError("a")},
+        ("hosts", ValueError("hush")),
+        {"hosts": [KeyError("hush")]},
+        {"groups": {"a": KeyError("hush")}},
+        {ValueError("hush")},
+        frozenset({ValueError("hush")}),
     ],
 )
-def test_a_validator_that_returns_its_problems_refuses_and_is_not_quoted(make_manager, verdict):
+def test_a_validator_that_returns_exceptions_refuses_and_is_not_quoted(make_manager, verdict):
     with pytest.raises(MalformedError, match=f"returned a {type(verdict).__name__} of problems") as caught:
         make_manager(VALUES, validate=lambda _: verdict).read()
     assert "hush" not in str(caught.value)
@@ -71,6 +69,8 @@ def test_a_validator_that_returns_its_problems_refuses_and_is_not_quoted(make_ma
         lambda it: {**it, "port": 80},
         lambda it: {**it, "greeting": "a default of the schema"},
         lambda it: {"banner": it["banner"].strip().upper(), "hosts": it["hosts"].split(",")},
+        lambda it: {"groups": {**it["groups"], "cron": "0 2 * * *"}},
+        lambda _: ("ok", "looks fine"),
         lambda it: set(it["groups"]),
         lambda it: tuple(it["hosts"].split(",")),
         lambda _: urlparse("http://a.test/a b"),
