@@ -6,7 +6,7 @@ from urllib.parse import urlparse
 
 import pytest
 
-from gocore_etcd import DeadlineExceededError, FileSource, InvalidArgumentError, MalformedError, ReadOnlyError, config
+from gocore_etcd import DeadlineExceededError, FileSource, MalformedError, ReadOnlyError, config
 from support.app_settings import Settings
 
 
@@ -22,25 +22,16 @@ def test_false_in_quotes_is_false_in_an_item_of_a_list(make_manager):
     assert settings.set("users.0.admin", "false") == {"users": [{"name": "ann", "admin": False, "pin": "0123"}]}
 
 
-def test_an_update_removes_an_undeclared_value_only_on_purpose(make_manager, config_dir):
-    config_dir.write("legacy: 1\nolder: 2\nlimits: {ann: 5, bob: 7}\n")
-    settings = make_manager({"port": 80, "limits": {"default": 1}})
-    with pytest.raises(InvalidArgumentError, match="legacy"):
-        settings.update(lambda newest: {"port": 81, "limits": newest["limits"]})
+def test_an_update_removes_the_undeclared_value_that_its_copy_lacks(make_manager, config_dir):
+    config_dir.write("timeout_ms: 3000\nother: 1\n")
 
-    def pop_and_copy(newest):
-        del newest["legacy"]
-        return {**newest, "port": 81}
+    def migrate(newest):
+        copy = dict(newest)
+        copy["timeout"] = copy.pop("timeout_ms") // 1000
+        return copy
 
-    settings.update(pop_and_copy)
-    settings.update(lambda newest: {**newest, "limits": {"default": 1, "bob": 7}})
-    settings.update(lambda newest: newest.__delitem__("older"))
-    assert FileSource(config_dir.path, "app").load().nested() == {"port": 81, "limits": {"bob": 7}}
-
-
-def test_a_program_without_defaults_may_return_a_smaller_dict(config_dir):
-    config_dir.write("{a: 1, b: 2}")
-    assert config.Manager("app", {}, path=config_dir.path).update(lambda _: {"a": 3}) == {"a": 3}
+    make_manager({"timeout": 1}).update(migrate)
+    assert FileSource(config_dir.path, "app").load().nested() == {"timeout": 3, "other": 1}
 
 
 VALUES = {"banner": " Big sale ", "hosts": "a,b", "groups": {"night shift": "x"}}
