@@ -22,6 +22,11 @@ def test_false_in_quotes_is_false_in_an_item_of_a_list(make_manager):
     assert settings.set("users.0.admin", "false") == {"users": [{"name": "ann", "admin": False, "pin": "0123"}]}
 
 
+def test_true_in_quotes_stays_a_string_in_an_item_of_a_list(make_manager, config_dir):
+    config_dir.write("rules: [{equals: 'true'}]")
+    assert make_manager({"rules": [{"equals": True}]}).read() == {"rules": [{"equals": "true"}]}
+
+
 def test_an_update_removes_the_undeclared_value_that_its_copy_lacks(make_manager, config_dir):
     config_dir.write("timeout_ms: 3000\nother: 1\n")
 

@@ -123,7 +123,7 @@ fn convert_value<'a>(value: &mut RawValue, default: &'a Value, strict: bool, ind
             let index = &KeyIndex::new();
             for item in items {
                 match default {
-                    Value::Map(_) if !strict => convert_quoted_booleans(item, &default, index),
+                    Value::Map(_) if !strict => convert_quoted_false(item, &default, index),
                     _ => convert_value(item, &default, strict, index),
                 }
             }
@@ -143,25 +143,23 @@ fn convert_value<'a>(value: &mut RawValue, default: &'a Value, strict: bool, ind
 
 /// For a map in a list, which may be another variant than the default's item. There, `"8080"` may be a code, and `"no"`
 /// a country. But most languages would take `"false"` for true.
-fn convert_quoted_booleans<'a>(value: &mut RawValue, default: &'a Value, index: &KeyIndex<'a>) {
+fn convert_quoted_false<'a>(value: &mut RawValue, default: &'a Value, index: &KeyIndex<'a>) {
     match (value, default) {
         (RawValue::Map(map), Value::Map(defaults)) => {
             for (field, key) in map.keys_for_fields(defaults, index) {
                 if let Some(value) = map.entries.get_mut(&key) {
-                    convert_quoted_booleans(value, &defaults[field], index);
+                    convert_quoted_false(value, &defaults[field], index);
                 }
             }
         }
         (RawValue::List(items), Value::List(defaults)) => {
             // `default_for_any_item` has left at most one.
             if let Some(default) = defaults.first() {
-                items.iter_mut().for_each(|item| convert_quoted_booleans(item, default, index));
+                items.iter_mut().for_each(|item| convert_quoted_false(item, default, index));
             }
         }
-        (value, Value::Bool(_)) => {
-            if let Some(boolean) = value.as_str().and_then(|text| text.to_ascii_lowercase().parse().ok()) {
-                *value = (&Value::Bool(boolean)).into();
-            }
+        (value, Value::Bool(_)) if value.as_str().is_some_and(|text| text.eq_ignore_ascii_case("false")) => {
+            *value = (&Value::Bool(false)).into();
         }
         _ => {}
     }

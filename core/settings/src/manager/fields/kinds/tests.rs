@@ -89,11 +89,11 @@ fn only_strict_gives_the_maps_in_a_list_the_kinds_of_other_items() {
 }
 
 #[test]
-fn in_the_maps_of_a_list_only_true_and_false_in_quotes_are_converted() {
+fn in_the_maps_of_a_list_only_false_in_quotes_is_converted() {
     assert_accepted(
         "rules: [{open: 'false'}, {open: 'True', or: [{open: 'FALSE'}]}]",
         false,
-        "rules: [{open: false}, {open: true, or: [{open: false}]}]",
+        "rules: [{open: false}, {open: 'True', or: [{open: false}]}]",
     );
     for value in ["'no'", "'0'", "1", "auto", "null", "{days: 2}"] {
         let yaml = format!("rules: [{{open: {value}, equals: 'false', other: 'true'}}, {{equals: 80a}}]");
