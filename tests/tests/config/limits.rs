@@ -122,6 +122,18 @@ async fn a_document_grows_only_as_far_as_a_rollback_can_restore_it() {
 }
 
 #[tokio::test]
+async fn a_full_database_is_not_taken_for_a_document_that_is_too_large() {
+    let server = Server::start(ServerOptions::new().quota_backend_bytes(8 << 20)).await;
+    let client = client_of(&server).await;
+    let source = client.config_source("app").expect("a source");
+    let revision = source.save(&large_document(151, 10, 10_200)).await.expect("save");
+    while client.kv().put("/filler", vec![0; 1 << 20]).await.is_ok() {}
+    let refused = source.save_if(&large_document(151, 10, 10_201), revision).await;
+    let text = expect_error(ErrorKind::ResourceExhausted, refused).to_string();
+    assert!(text.contains("space exceeded") && !text.contains("rollback"), "{text}");
+}
+
+#[tokio::test]
 async fn a_document_that_is_too_large_already_can_be_changed_and_rolled_back() {
     let (_server, client, source) = server_with_source().await;
     for at in 0..20 {
