@@ -3,6 +3,7 @@
 use super::format::FileFormat;
 use super::{json, toml};
 use crate::document::Document;
+use crate::tree::path::PathList;
 use crate::tree::raw_value::{RawMap, RawValue};
 use crate::watched::Watched;
 use crate::yaml::{self, EditError, Heirs, ParsedYaml, Place, YamlError};
@@ -98,7 +99,20 @@ impl Document {
     /// The paths of the values that `other` lacks, or writes in another way.
     #[doc(hidden)]
     pub fn paths_that_differ(&self, other: &Self) -> Vec<String> {
-        Watched(other.raw()).changed_since(&Watched(self.raw()))
+        let mut blanks = PathList::default();
+        add_lost_blanks(&self.raw(), &other.raw(), &mut blanks);
+        [Watched(other.raw()).changed_since(&Watched(self.raw())), blanks.into_paths()].concat()
+    }
+}
+
+/// Adds the blanks of `map` that are null in `other`. `tls:` changes nothing, while `tls: null` disables a section.
+fn add_lost_blanks(map: &RawMap, other: &RawMap, paths: &mut PathList) {
+    for (key, value) in map.entries.iter() {
+        paths.below(key, |paths| match (value, other.entries.get(key)) {
+            (RawValue::Map(map), Some(RawValue::Map(other))) => add_lost_blanks(map, other, paths),
+            (_, Some(other)) if value.is_omitted() && !other.is_omitted() => paths.add_current(),
+            _ => {}
+        });
     }
 }
 
