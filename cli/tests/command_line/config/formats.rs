@@ -37,3 +37,28 @@ async fn an_export_names_the_values_that_its_format_changes() {
     assert_eq!(warnings.lines().count(), 3, "{warnings}");
     assert!(warnings.contains("proxy: ") && warnings.contains("zip: ") && !warnings.contains("hush"), "{warnings}");
 }
+
+#[tokio::test]
+async fn a_backup_that_is_named_as_toml_is_imported_and_not_replaced_by_a_worse_one() {
+    let (shell, folder) = (Shell::open().await, tempfile::tempdir().unwrap());
+    let backup = folder.path().join("backup.toml").display().to_string();
+    fs::write(&backup, "zip: 01234\n").unwrap();
+    shell.config(&["import", "app", &backup, "--format", "toml"], 65).await;
+    shell.config(&["import", "app", &backup], 0).await;
+    assert!(shell.config(&["export", "app", &backup], 64).await.err.contains("--format yaml"));
+    shell.config(&["diff", "app", &backup], 0).await;
+
+    fs::write(&backup, "title = \"a: b\nport = \"c: d\n").unwrap();
+    shell.config(&["import", "app", &backup], 65).await;
+}
+
+#[tokio::test]
+async fn an_export_to_json_names_the_blanks_that_become_null() {
+    let (shell, file) = (Shell::open().await, tempfile::NamedTempFile::new().unwrap());
+    fs::write(&file, "proxy: null\nserver:\n  tls:\n  port: 1\n").unwrap();
+    shell.config(&["import", "app", &file.path().display().to_string()], 0).await;
+    for (format, count) in [("json", 1), ("toml", 2)] {
+        let warnings = shell.config(&["export", "app", "-", "--format", format], 0).await.err;
+        assert!(warnings.contains("server.tls: ") && warnings.lines().count() == count, "{warnings}");
+    }
+}
