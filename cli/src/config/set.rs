@@ -18,18 +18,66 @@ pub(super) struct Set<'a> {
     pub(super) suggest: &'a Suggestions,
 }
 
+/// The flags that are the value if nothing else follows a path, as in `set backup rsync_flags --dry-run`.
+const FLAGS_AS_VALUES: [&str; 3] = ["--dry-run", "--show-values", "--show-secrets"];
+
+/// The value of a `path` that has none, if the parser has taken it for a flag.
+pub(super) fn flag_as_value(path: &str) -> Option<String> {
+    let typed = typed_arguments();
+    let mut flags = typed.iter().enumerate().filter(|(_, argument)| FLAGS_AS_VALUES.contains(&argument.as_str()));
+    let (at, flag) = flags.next()?;
+    let follows_path = !typed[at..].iter().any(|argument| argument == path);
+    (follows_path && flags.next().is_none() && split_pair(path).is_none()).then(|| flag.clone())
+}
+
+/// The whole command line. The parser does not tell where a flag or `--` stands.
+fn typed_arguments() -> Vec<String> {
+    std::env::args_os().map(|argument| argument.to_string_lossy().into_owned()).collect()
+}
+
 /// The paths and values in the arguments of `set`: `PATH VALUE`, or any number of `PATH=VALUE`.
-pub(super) fn assignments(arguments: Vec<String>) -> CliResult<Vec<(String, String)>> {
-    let pairs: Vec<_> = arguments.iter().map(|argument| split_pair(argument)).collect();
+pub(super) async fn assignments(arguments: Vec<String>, source: &EtcdSource) -> CliResult<Vec<(String, String)>> {
     // The arguments may be secrets, so no message quotes them.
     let usage = |why: &str| Err(Failure::new(failure::USAGE, format!("{why}; see --help")));
-    match (arguments.as_slice(), pairs.as_slice()) {
-        // The second argument may begin with `-`, so the parser has not refused it.
-        ([_, second, ..], [Some(_), ..]) if second.starts_with("--") => usage("an unknown option follows PATH=VALUE"),
-        _ if pairs.iter().all(Option::is_some) => Ok(pairs.into_iter().flatten().collect()),
-        ([path, value], _) => Ok(vec![(path.clone(), value.clone())]),
-        _ => usage("give <PATH> <VALUE>, or PATH=VALUE for each change"),
+    let pairs: Option<Vec<_>> = arguments.iter().map(|argument| split_pair(argument)).collect();
+    let typed = typed_arguments();
+    // How many arguments follow `--`.
+    let after_separator = typed.iter().position(|argument| argument == "--").map(|at| typed.len() - at - 1);
+    // The second argument may begin with `-`, so the parser has not refused it.
+    let is_option = |text: &str| {
+        text.strip_prefix('-').is_some_and(|rest| rest.starts_with(|c: char| c == '-' || c.is_alphabetic()))
+    };
+    match (arguments.as_slice(), pairs) {
+        ([first, second, ..], _) if split_pair(first).is_some() && is_option(second) && after_separator.is_none() => {
+            usage(
+                "an unknown option follows PATH=VALUE: put a space after -m, or `--` before a value that begins with -",
+            )
+        }
+        ([path, value], pairs) if pairs.is_none() || is_option(value) || after_separator == Some(1) => {
+            Ok(vec![(path.clone(), value.clone())])
+        }
+        ([first, _], Some(pairs)) if may_be_one_change(first, &pairs[0].0, &pairs[1].0, source).await? => usage(
+            "the arguments may be one path and its value, or two changes. For one, put `--` before the value; for \
+             two, put the last name of the first path in double quotes, as in 'db.\"host\"=a' pool=4",
+        ),
+        (_, Some(pairs)) => Ok(pairs),
+        (_, None) => usage("give <PATH> <VALUE>, or PATH=VALUE for each change; `--` ends the options"),
     }
+}
+
+/// Whether two arguments with the paths `first` and `second` may be a path and a value, as `groups.cn=admin ou=x` are.
+/// `whole` is the first argument.
+async fn may_be_one_change(whole: &str, first: &str, second: &str, source: &EtcdSource) -> CliResult<bool> {
+    // No name goes on after its closing quote.
+    if first.ends_with('"') {
+        return Ok(false);
+    }
+    let (stored, ..) = Editor(source).load_readable(None).await?;
+    let is_stored = |path: &str| stored.raw().find(path).is_some();
+    let top_name = |path: &str| path.split(['.', '[']).next().unwrap_or_default().to_owned();
+    let adds_nested_value = first.contains('.') && !is_stored(first);
+    let adds_other_name = top_name(second) != top_name(first) && !is_stored(&top_name(second));
+    Ok(is_stored(whole) || (adds_nested_value && adds_other_name))
 }
 
 /// Splits at the first `=` outside double quotes.

@@ -20,6 +20,9 @@ async fn several_values_are_stored_as_one_version_or_not_at_all() {
         &["replicas=6", "payments=true", "stray"],
         &["replicas=6", "--dryrun"],
         &["replicas=6", "--mesage=why"],
+        &["replicas=6", "-mraise it"],
+        &["replicas=6", "-mreplicas=6"],
+        &["--dry-run", "replicas"],
         &["replicas"],
     ] {
         shell.config(&[&["set", "app"], refused].concat(), 64).await;
@@ -37,6 +40,30 @@ async fn a_path_or_a_value_may_have_an_equals_sign() {
     }
     let groups = json!({"cn=admin": true, "cn=dev": "role=x"});
     assert_eq!(stored(&shell, "app").await, json!({"dsn": "host=a port=1", "groups": groups, "flag": "--x=1"}));
+}
+
+#[tokio::test]
+async fn a_flag_is_the_value_of_a_path_that_has_no_other() {
+    let shell = Shell::open().await;
+    shell.config(&["set", "app", "rsync", "--dry-run"], 0).await;
+    shell.config(&["set", "app", "other", "--show-values", "--text"], 0).await;
+    assert_eq!(stored(&shell, "app").await, json!({"rsync": "--dry-run", "other": "--show-values"}));
+}
+
+#[tokio::test]
+async fn arguments_with_two_meanings_are_refused_until_they_have_one() {
+    let shell = Shell::open().await;
+    for [path, value] in [["groups.cn=admin", "ou=x"], ["cn=admin", "--x"]] {
+        assert!(shell.config(&["set", "app", path, value], 64).await.err.contains("`--`"));
+        shell.config(&["set", "app", path, "--", value], 0).await;
+    }
+    shell.config(&["set", "app", "cn=admin", "ou=x"], 64).await;
+    for two in [["db.host=a", "db.port=1"], [r#"db."user"=u"#, "pool=4"], ["db.name=x", "pool=5"], ["a=b", "-1"]] {
+        shell.config(&[&["set", "app"], &two[..]].concat(), 0).await;
+    }
+    let db = json!({"host": "a", "port": 1, "user": "u", "name": "x"});
+    let expected = json!({"groups": {"cn=admin": "ou=x"}, "cn=admin": "--x", "db": db, "pool": 5, "a=b": -1});
+    assert_eq!(stored(&shell, "app").await, expected);
 }
 
 #[tokio::test]
