@@ -276,7 +276,8 @@ impl<T: DeserializeOwned + Send + Sync + 'static> Manager<T> {
     ///
     /// # Errors
     /// - InvalidArgument: the result was refused, the path leads into a scalar or beyond the end of a list, or a
-    ///   section has a higher layer's secret at another path.
+    ///   section has a higher layer's secret at another path, or would pair a value of that layer with another secret
+    ///   of the base.
     /// - ReadOnly without [`path`](Self::path) and [`source`](Self::source): beside an overlay in etcd, unless the manager
     ///   [saves its defaults](Self::save_defaults).
     /// - Conflict after 100 attempts in which others have saved first.

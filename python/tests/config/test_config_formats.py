@@ -84,6 +84,47 @@ def test_a_validator_that_quotes_a_mounted_secret_does_not_show_it(tmp_path, cap
     assert "hush" not in "".join(traceback.format_exception(raised.value)) + caplog.text
 
 
+@pytest.mark.parametrize("quote", [repr, json.dumps])
+@pytest.mark.parametrize("secret", ["hush\\a", "hush'\"\t", "hush\\'", "hush\xe4\xa0\x07"])
+def test_a_mounted_secret_is_masked_also_with_escapes(tmp_path, caplog, quote, secret):
+    def validate(shop):
+        raise ValueError(f"bad seed {quote(shop.bank.seed)}")
+
+    (tmp_path / "bank_seed").write_bytes(secret.encode())
+    with pytest.raises(MalformedError, match=r"bad seed .\*\*\*.") as raised:
+        config.Manager("app", Shop, source=FileSource.secrets(tmp_path), validate=validate).read()
+    assert "hush" not in str(raised.value) + caplog.text
+
+
+def test_a_mounted_number_or_default_may_be_stored_at_another_path(make_manager, tmp_path):
+    mount = tmp_path / "secrets"
+    mount.mkdir()
+    for name, text in {"db_port": "5432", "db_user": "app", "db_password": "hush"}.items():
+        (mount / name).write_text(text)
+    defaults = {"db": {"port": 1, "user": "app", "password": "", "pool": 1}, "replicas": {}}
+    manager = make_manager(defaults, path=tmp_path / "a.toml", overlays=[FileSource.secrets(mount)], save_defaults=True)
+    manager.set("db", {**manager.read()["db"], "pool": 9})
+    replicas = {"eu": {"port": 5432, "user": "app"}}
+    assert manager.update(lambda now: {**now, "replicas": replicas})["replicas"] == replicas
+    assert tomllib.loads((tmp_path / "a.toml").read_text())["db"] == {**defaults["db"], "pool": 9}
+
+
+def test_a_mounted_secret_may_be_named_by_an_alias_of_its_field(tmp_path):
+    pydantic = pytest.importorskip("pydantic")
+
+    class Account(pydantic.BaseModel):
+        key: str = pydantic.Field("", validation_alias=pydantic.AliasChoices("id", "apiKey"))
+
+    class Settings(pydantic.BaseModel):
+        token: str = pydantic.Field("", validation_alias="GITHUB_TOKEN")
+        bank: Account = Account()
+
+    (tmp_path / "GITHUB_TOKEN").write_text("a")
+    (tmp_path / "bank_api_key").write_text("b")
+    settings = config.Manager("app", Settings, source=FileSource.secrets(tmp_path)).read()
+    assert (settings.token, settings.bank.key) == ("a", "b")
+
+
 def test_a_directory_of_secrets_is_only_read(tmp_path):
     (tmp_path / "bank_seed").write_text("007\n")
     assert asyncio.run(aio.FileSource.secrets(tmp_path).load()).nested() == {"bank_seed": "007"}

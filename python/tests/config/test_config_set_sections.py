@@ -85,11 +85,54 @@ def test_items_and_entries_keep_their_unknown_fields(make_manager, base):
     settings = make_manager(Shop, source=base)
     shop = settings.read()
     settings.set("replicas", [Database("new"), *reversed(shop.replicas)])
-    settings.set("replicas.1", Database("c"))
+    settings.set("replicas.1", Database("b"))
     settings.set("tenants", {"north": Database("n")})
     stored = base.load().nested()
     assert [item.get("zone") for item in stored["replicas"]] == [None, 2, 1]
     assert stored["tenants"] == {"north": {"host": "n", "password": "", "zone": 3}}
+
+
+@pytest.mark.parametrize("stored", [{"host": "a", "key": "of a"}, {"key": "of localhost"}])
+@pytest.mark.parametrize(("path", "value"), [("replicas", [Database("b")]), ("replicas[0]", Database("b"))])
+def test_another_item_in_the_same_place_gets_no_fields_of_the_former(make_manager, base, stored, path, value):
+    base.save({"replicas": [stored]})
+    settings = make_manager(Shop, source=base)
+    settings.read()
+    settings.set(path, value)
+    assert base.load().nested() == {"replicas": [{"host": "b", "password": ""}]}
+
+
+def test_the_host_of_an_overlay_is_not_stored_with_the_password_of_the_base(make_manager, base, tmp_path):
+    old, new = {"host": "old", "password": "hush1"}, {"host": "new", "password": "hush2"}
+    base.save({"db": old})
+    overlay = FileSource(tmp_path, "canary")
+    overlay.save({"db": new})
+    settings = make_manager(Shop, source=base, overlays=[overlay])
+    settings.read()
+    with pytest.raises(InvalidArgumentError, match=r"db\.host.*db\.password.*its own path") as refused:
+        settings.set("db", new)
+    assert "hush" not in str(refused.value)
+    assert base.load().nested() == {"db": old}
+    settings.set("db.password", "hush2")
+    settings.set("db", new)
+    assert base.load().nested() == {"db": new}
+
+
+class Queue(pydantic.BaseModel):
+    host: str = "localhost"
+    password: pydantic.SecretStr = pydantic.SecretStr("guest")
+
+
+def test_a_secret_default_is_stored_unless_the_class_has_read_it_from_the_environment(make_manager, base, monkeypatch):
+    class Queues(pytest.importorskip("pydantic_settings").BaseSettings, env_nested_delimiter="__"):
+        jobs: Queue = Queue()
+        events: Queue = Queue()
+
+    monkeypatch.setenv("EVENTS__PASSWORD", "hush")
+    settings = make_manager(Queues, source=base)
+    settings.set("events", settings.read().events.model_copy(update={"host": "e"}))
+    settings.set("jobs", {"host": "j", "password": "guest"})
+    assert base.load().nested() == {"jobs": {"host": "j", "password": "guest"}, "events": {"host": "e"}}
 
 
 def test_a_dict_that_leaves_out_a_field_replaces_the_section(make_manager, base):

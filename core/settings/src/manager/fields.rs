@@ -28,6 +28,8 @@ use common::duration::parse_duration;
 pub struct Field {
     /// The names of the maps above the value, and its own.
     pub path: Vec<String>,
+    /// Other names under which the program reads it. A mounted secret may have one of them.
+    pub aliases: Vec<String>,
     /// What it holds.
     pub kind: Kind,
     /// What reads the string of its variable or flag.

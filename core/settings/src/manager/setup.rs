@@ -81,6 +81,8 @@ pub struct Class {
     pub supplied: Vec<Vec<String>>,
     /// The defaults that are constants. No others are saved.
     pub constants: Document,
+    /// What the class has read from the environment by itself. The defaults contain it.
+    pub environment: Document,
     /// Its type, followed by the types in it.
     pub shapes: Vec<Shape>,
 }
@@ -281,6 +283,14 @@ impl Settings {
                 without_defaults(self.defaults.nested().clone(), public.nested())
             }
             SavedDefaults::All | SavedDefaults::None => Map::new(),
+        }
+    }
+
+    /// The defaults without those that the class has read from the environment.
+    pub(super) fn declared_defaults(&self) -> Map {
+        match &self.class {
+            Some(class) => not_in(self.defaults.nested(), class.environment.nested(), &self.names),
+            None => self.defaults.nested().clone(),
         }
     }
 

@@ -12,7 +12,7 @@ use super::value::{Map, Value};
 use crate::report::digest;
 
 /// The fields that identify an item, if no two items have the same value there. The first such field is used.
-const KEY_FIELDS: [&str; 2] = [".id", ".name"];
+pub(crate) const KEY_FIELDS: [&str; 2] = [".id", ".name"];
 
 /// How many pairs of items are compared to find similar ones.
 const MAX_PAIRS: usize = 250_000;
@@ -50,17 +50,7 @@ impl Origins {
             return matching;
         }
 
-        let key_field = KEY_FIELDS.into_iter().find(|field| {
-            unique(before.iter().enumerate().filter_map(|(at, item)| Some((scalars(item).remove(*field)?, at)))).len()
-                == before.len()
-        });
-        let identities = |items: &[Value]| -> Vec<_> { items.iter().map(|item| identity(item, key_field)).collect() };
-        let by_identity =
-            |all: &[Vec<Scalar>]| unique(all.iter().cloned().zip(0..).filter(|(identity, _)| !identity.is_empty()));
-        let (old, new) = (identities(before), identities(items));
-        let (old_at, new_at) = (by_identity(&old), by_identity(&new));
-        matching.match_by(|at| new_at.get(&new[at]).and(old_at.get(&new[at])).copied());
-
+        let (old, new) = matching.match_identities(items, before);
         if items.len() == before.len() {
             let is_only_change = matching.unmatched.len() == 1;
             let known: BTreeSet<_> = before.iter().flat_map(scalars).collect();
@@ -80,6 +70,29 @@ impl Origins {
             });
         }
         matching
+    }
+
+    /// Matches only the items that are equal or keep their identity, and none by its position.
+    pub(crate) fn identified(items: &[Value], before: &[Value]) -> Self {
+        let mut matching = Self { origins: vec![None; items.len()], unmatched: (0..before.len()).collect() };
+        matching.match_equal(items, before);
+        matching.match_identities(items, before);
+        matching
+    }
+
+    /// Returns the identities of `before` and of `items`.
+    fn match_identities(&mut self, items: &[Value], before: &[Value]) -> (Vec<Vec<Scalar>>, Vec<Vec<Scalar>>) {
+        let key_field = KEY_FIELDS.into_iter().find(|field| {
+            unique(before.iter().enumerate().filter_map(|(at, item)| Some((scalars(item).remove(*field)?, at)))).len()
+                == before.len()
+        });
+        let identities = |items: &[Value]| -> Vec<_> { items.iter().map(|item| identity(item, key_field)).collect() };
+        let by_identity =
+            |all: &[Vec<Scalar>]| unique(all.iter().cloned().zip(0..).filter(|(identity, _)| !identity.is_empty()));
+        let (old, new) = (identities(before), identities(items));
+        let (old_at, new_at) = (by_identity(&old), by_identity(&new));
+        self.match_by(|at| new_at.get(&new[at]).and(old_at.get(&new[at])).copied());
+        (old, new)
     }
 
     /// Equal items may differ in what the program does not see, as `1.1` and `1.10` do, so their order matters.

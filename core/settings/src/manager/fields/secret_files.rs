@@ -21,7 +21,9 @@ impl KnownFields {
     pub(in crate::manager) fn new(fields: Vec<Field>) -> Self {
         let mut by_name = BTreeMap::<_, Vec<_>>::new();
         for (index, field) in fields.iter().enumerate() {
-            for name in names_of("", &field.path) {
+            let section = field.path.split_last().map_or(&[][..], |(_, section)| section);
+            let aliases = field.aliases.iter().map(|alias| [section, std::slice::from_ref(alias)].concat());
+            for name in aliases.chain([field.path.clone()]).flat_map(|path| names_of("", &path)) {
                 by_name.entry(name.replace("__", "_")).or_default().push(index);
             }
         }

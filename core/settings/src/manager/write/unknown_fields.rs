@@ -6,7 +6,7 @@ use crate::manager::fields::type_names::Shape;
 use crate::manager::setup::Settings;
 use crate::tree::declared_names::{Names, Role};
 use crate::tree::letter_case::{normalize_name, resolve};
-use crate::tree::list_items::{Origins, path_below};
+use crate::tree::list_items::{KEY_FIELDS, Origins, path_below, scalars};
 use crate::tree::path::{KeyIndex, Path};
 use crate::tree::raw_value::{RawMap, RawValue};
 use crate::tree::value::Value;
@@ -72,6 +72,18 @@ pub(super) fn keep(value: &mut RawValue, stored: Stored<'_>, fields: Fields<'_>,
     }
 }
 
+/// As [`keep`], for the `item` that replaces the one at index `at` of a stored list.
+pub(super) fn keep_in_item(item: &mut RawValue, at: usize, list: Stored<'_>, fields: Fields<'_>, names: &Names) {
+    if let (RawValue::List(now), RawValue::List(accepted)) = (list.now, list.accepted)
+        && at < now.len()
+    {
+        let mut items = now.clone();
+        items[at] = item.clone();
+        keep_in_items(&mut items, now, accepted, fields, &names.below(&["0"]));
+        *item = items.swap_remove(at);
+    }
+}
+
 fn keep_in_map<'a>(map: &mut RawMap, now: &'a RawMap, accepted: &'a RawMap, fields: Fields<'_>, names: &Names) {
     let index = &KeyIndex::new();
     let entry = |map: &'a RawMap, key: &str| {
@@ -111,13 +123,24 @@ fn keep_in_items(items: &mut [RawValue], now: &[RawValue], accepted: &[RawValue]
     let known: Vec<_> = now.iter().map(|item| comparable(&item.value(), "", names, &mut note_path)).collect();
     let mut is_stored = |path: &str| stored_paths.contains(path);
     let given: Vec<_> = items.iter().map(|item| comparable(&item.value(), "", names, &mut is_stored)).collect();
-    for (item, origin) in items.iter_mut().zip(Origins::certain(&given, &known).origins) {
+    let has_key_field = KEY_FIELDS.iter().any(|field| stored_paths.contains(*field));
+    for (item, origin) in items.iter_mut().zip(Origins::identified(&given, &known).origins) {
         if let Some(at) = origin
             && let (Some(accepted), Some(fields)) = (accepted.get(at), fields.below(&at.to_string()))
+            && (has_key_field || !replaces_default_string(&item.value(), fields, &stored_paths))
         {
             keep(item, Stored { now: &now[at], accepted }, fields, names);
         }
     }
+}
+
+/// Whether `item` has another string than the program has received, at a path that no stored item has.
+fn replaces_default_string(item: &Value, fields: Fields<'_>, stored_paths: &BTreeSet<String>) -> bool {
+    let Fields::Received(received) = fields else { return false };
+    let received = scalars(received);
+    scalars(item).into_iter().any(|(path, json)| {
+        json.starts_with('"') && !stored_paths.contains(&path) && received.get(&path).is_some_and(|had| *had != json)
+    })
 }
 
 /// The fields of `value` that the program's type has and whose path `is_compared`, in one spelling.

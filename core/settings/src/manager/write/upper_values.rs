@@ -57,8 +57,8 @@ pub(super) struct Secrets<'a> {
     current: &'a Map,
     upper: &'a Map,
     former_values: &'a FormerValues,
-    /// The keys whose values are secrets whatever they are called, after `normalize_name`.
-    declared_keys: BTreeSet<String>,
+    /// The keys of the mounted secrets, after `normalize_name`.
+    mounted_keys: BTreeSet<String>,
 }
 
 impl<'a> Secrets<'a> {
@@ -69,14 +69,13 @@ impl<'a> Secrets<'a> {
         former_values: &'a FormerValues,
     ) -> Self {
         let mounted = settings.sources.iter().filter_map(|source| source.file()).flat_map(|file| file.secret_keys());
-        let declared_keys = settings.secret_keys.iter().cloned().chain(mounted).collect();
-        Self { settings, current, upper, former_values, declared_keys }
+        Self { settings, current, upper, former_values, mounted_keys: mounted.collect() }
     }
 
     /// Whether `value` has a secret, and is what the program has at `path`, or has had there.
     pub(super) fn is_received(&self, path: &[String], value: &Value, index: &KeyIndex<'a>) -> bool {
         let given = scalars(path, value);
-        if !given.iter().any(|scalar| self.is_secret(scalar)) {
+        if !given.iter().any(|scalar| self.is_secret(scalar) || self.is_mounted(scalar)) {
             return false;
         }
         let current = find_with(self.current, path, &self.settings.names, index).map(|(_, value)| value);
@@ -89,35 +88,37 @@ impl<'a> Secrets<'a> {
     /// among the former values, in `upper` and in the defaults that must not be saved, except those that the base has
     /// `stored` already. The error names the value.
     pub(super) fn check(&self, changes: &[Change], stored: &Map) -> Result<(), String> {
-        let mut candidates = all_scalars(&self.settings.unsaved_defaults());
-        candidates.extend(self.former_values.0.iter().flat_map(FormerValue::scalars));
-        self.check_with(candidates, changes, stored)
+        self.check_with(changes, stored, /* may_store_defaults */ false)
     }
 
     /// As [`Secrets::check`], but a default may be stored: a new struct has it without being a copy.
     pub(super) fn check_except_defaults(&self, changes: &[Change], stored: &Map) -> Result<(), String> {
-        let is_default =
-            |former: &FormerValue| value_at(self.settings.defaults.nested(), &former.path) == Some(&former.value);
-        let former = self.former_values.0.iter().filter(|former| !is_default(former));
-        self.check_with(former.flat_map(FormerValue::scalars).collect(), changes, stored)
+        self.check_with(changes, stored, /* may_store_defaults */ true)
     }
 
-    /// Looks for the secrets of `upper`, and for those among `secrets`.
-    fn check_with(&self, mut secrets: Vec<Scalar>, changes: &[Change], stored: &Map) -> Result<(), String> {
+    fn check_with(&self, changes: &[Change], stored: &Map, may_store_defaults: bool) -> Result<(), String> {
+        let mut secrets = if may_store_defaults { Vec::new() } else { all_scalars(&self.settings.unsaved_defaults()) };
+        secrets.extend(self.former_values.0.iter().flat_map(FormerValue::scalars));
         secrets.extend(all_scalars(self.upper));
         // Deserializing into the program's type may have rewritten the secrets, as a URL type does.
         let rewritten = leaves_also_in(self.current, self.upper);
         secrets.extend(rewritten.into_iter().flat_map(|(path, value)| scalars(&path, value)));
-        secrets.retain(|scalar| self.is_secret(scalar));
+        secrets.retain(|scalar| self.is_secret(scalar) || self.is_mounted(scalar));
         if secrets.is_empty() {
             return Ok(());
         }
+        // Being mounted does not make a secret of a default, such as the usual name of a user.
+        let key_and_text = |scalar: &Scalar| (normalize_name(&scalar.key), scalar.text.clone());
+        let defaults: BTreeSet<_> = all_scalars(&self.settings.declared_defaults()).iter().map(key_and_text).collect();
+        secrets.retain(|it| !defaults.contains(&key_and_text(it)) || (!may_store_defaults && self.is_secret(it)));
         let stored: BTreeSet<_> = all_scalars(stored).into_iter().map(|stored| stored.text).collect();
         secrets.retain(|secret| !stored.contains(&secret.text));
         for Change { path, value } in changes {
             let mut written = value.as_ref().map(|value| scalars(path, value)).unwrap_or_default();
-            // A variable has the number of `max_token` as a string.
-            written.retain(|scalar| !scalar.is_number || self.is_declared(scalar));
+            // A variable has the number of `max_token` as a string. A mounted number, such as a port, is a secret only
+            // at its own path.
+            let is_own_path = || self.former_values.0.iter().any(|former| former.path == *path);
+            written.retain(|it| !it.is_number || self.is_declared(it) || (self.is_mounted(it) && is_own_path()));
             if let Some(Scalar { key, .. }) = written.iter().find(|it| secrets.iter().any(|secret| it.repeats(secret)))
             {
                 let shown = |key: &str| if contains_password(key) { "***".to_owned() } else { key.to_owned() };
@@ -137,7 +138,11 @@ impl<'a> Secrets<'a> {
     }
 
     fn is_declared(&self, scalar: &Scalar) -> bool {
-        self.declared_keys.contains(&normalize_name(&scalar.key))
+        !self.settings.secret_keys.is_empty() && self.settings.secret_keys.contains(&normalize_name(&scalar.key))
+    }
+
+    fn is_mounted(&self, scalar: &Scalar) -> bool {
+        self.mounted_keys.contains(&normalize_name(&scalar.key))
     }
 }
 
@@ -234,8 +239,30 @@ pub(crate) fn mask_mounted(settings: &Settings, documents: &[(usize, Arc<RawMap>
         .filter(|(source, _)| settings.sources[*source].file().is_some_and(|file| !file.secret_keys().is_empty()));
     let values = mounted.flat_map(|(_, document)| all_scalars(&document.to_plain_map()));
     let texts = values.flat_map(|scalar| Vec::from_iter(scalar.text.lines().map(str::to_owned)));
-    let mut quoted: Vec<_> = texts.filter(|text| text.len() >= MIN_BYTES && reason.contains(text.as_str())).collect();
+    let spellings = texts.filter(|text| text.len() >= MIN_BYTES).flat_map(|text| spellings(&text));
+    let mut quoted: Vec<_> = spellings.filter(|text| reason.contains(text.as_str())).collect();
     // One secret may contain another.
     quoted.sort_by_key(|text| Reverse(text.len()));
     (!quoted.is_empty()).then(|| quoted.iter().fold(reason.to_owned(), |masked, text| masked.replace(text, "***")))
+}
+
+/// A text as it is, and as it stands between the quotes of Python's `repr`, of JSON and of Rust's `Debug`.
+fn spellings(text: &str) -> [String; 5] {
+    let escaped = |quote: char, other: fn(char) -> String| -> String {
+        let escape = |c| match c {
+            '\t' => "\\t".to_owned(),
+            _ if c == '\\' || c == quote => format!("\\{c}"),
+            ' '..='~' => c.to_string(),
+            _ => other(c),
+        };
+        text.chars().map(escape).collect()
+    };
+    let python = |c: char| match u32::from(c) {
+        _ if c.escape_debug().len() == 1 => c.to_string(),
+        code @ ..=0xff => format!("\\x{code:02x}"),
+        code => format!("\\u{code:04x}"),
+    };
+    let json = |c: char| c.encode_utf16(&mut [0; 2]).iter().map(|unit| format!("\\u{unit:04x}")).collect::<String>();
+    let rust = |c: char| c.escape_debug().to_string();
+    [text.to_owned(), escaped('\'', python), escaped('"', python), escaped('"', json), escaped('"', rust)]
 }

@@ -27,6 +27,7 @@ class NativeField:
     """The core's ``Field``."""
 
     path: KeyPath
+    aliases: list[str]
     kind: str | None
     has_validator: bool
     default: Document
@@ -49,7 +50,8 @@ def native_field(field: Field, path: KeyPath, default: Any, *, is_required: bool
         kind = next(iter(kinds)) if len(kinds) == 1 else "any"
     has_validator = field.has_validator or len(kinds) > 1 or any(hasattr(part, "func") for part in parts)
     shown = Document({"": None if default is MISSING else default})
-    return NativeField(path, kind, has_validator, shown, is_required, field.is_secret, field.description)
+    aliases = [name for name in field.names if name != field.key]
+    return NativeField(path, aliases, kind, has_validator, shown, is_required, field.is_secret, field.description)
 
 
 def possible_fields(annotation: Any, path: KeyPath, above: tuple[Any, ...] = ()) -> Iterator[tuple[KeyPath, Field]]:
