@@ -12,6 +12,7 @@ from support.app_settings import Settings
 
 def test_null_for_a_default_of_true_is_stored_and_read(make_manager, source):
     defaults = {"color": True}
+    source.save({})
     assert make_manager(defaults, source=source).set("color", None) == {"color": None}
     assert make_manager(defaults, source=source).read() == {"color": None}
 
@@ -37,6 +38,12 @@ def test_an_update_removes_the_undeclared_value_that_its_copy_lacks(make_manager
 
     make_manager({"timeout": 1}).update(migrate)
     assert FileSource(config_dir.path, "app").load().nested() == {"timeout": 3, "other": 1}
+
+
+def test_a_document_that_just_fits_into_a_request_can_still_be_changed(make_manager, client):
+    source = client.config_source("app")
+    source.save({"text": "x" * 1_560_000, "port": 1})
+    assert make_manager({"port": 0}, source=source).set("port", 10)["port"] == 10
 
 
 VALUES = {"banner": " Big sale ", "hosts": "a,b", "groups": {"night shift": "x"}}
