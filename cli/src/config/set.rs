@@ -56,28 +56,25 @@ pub(super) async fn assignments(arguments: Vec<String>, source: &EtcdSource) -> 
         ([path, value], pairs) if pairs.is_none() || is_option(value) || after_separator == Some(1) => {
             Ok(vec![(path.clone(), value.clone())])
         }
-        ([first, _], Some(pairs)) if may_be_one_change(first, &pairs[0].0, &pairs[1].0, source).await? => usage(
+        ([_, _], Some(pairs)) if may_be_one_change(&pairs[0].0, source).await? => usage(
             "the arguments may be one path and its value, or two changes. For one, put `--` before the value; for \
-             two, put the last name of the first path in double quotes, as in 'db.\"host\"=a' pool=4",
+             two, put the last name of the first path in double quotes, as in 'groups.\"cn\"=a' pool=4",
         ),
         (_, Some(pairs)) => Ok(pairs),
         (_, None) => usage("give <PATH> <VALUE>, or PATH=VALUE for each change; `--` ends the options"),
     }
 }
 
-/// Whether two arguments with the paths `first` and `second` may be a path and a value, as `groups.cn=admin ou=x` are.
-/// `whole` is the first argument.
-async fn may_be_one_change(whole: &str, first: &str, second: &str, source: &EtcdSource) -> CliResult<bool> {
+/// Whether two pairs, of which one has the path `first`, may be a path and a value. `groups.cn=admin ou=x` may, if a
+/// stored path begins with `groups.cn=`.
+async fn may_be_one_change(first: &str, source: &EtcdSource) -> CliResult<bool> {
     // No name goes on after its closing quote.
     if first.ends_with('"') {
         return Ok(false);
     }
     let (stored, ..) = Editor(source).load_readable(None).await?;
-    let is_stored = |path: &str| stored.raw().find(path).is_some();
-    let top_name = |path: &str| path.split(['.', '[']).next().unwrap_or_default().to_owned();
-    let adds_nested_value = first.contains('.') && !is_stored(first);
-    let adds_other_name = top_name(second) != top_name(first) && !is_stored(&top_name(second));
-    Ok(is_stored(whole) || (adds_nested_value && adds_other_name))
+    let start = format!("{}=", first.to_lowercase());
+    Ok(stored.flat().keys().any(|path| path.starts_with(&start)))
 }
 
 /// Splits at the first `=` outside double quotes.

@@ -53,16 +53,18 @@ async fn a_flag_is_the_value_of_a_path_that_has_no_other() {
 #[tokio::test]
 async fn arguments_with_two_meanings_are_refused_until_they_have_one() {
     let shell = Shell::open().await;
+    shell.config(&["set", "app", "groups.cn=dev", "1"], 0).await;
     for [path, value] in [["groups.cn=admin", "ou=x"], ["cn=admin", "--x"]] {
         assert!(shell.config(&["set", "app", path, value], 64).await.err.contains("`--`"));
         shell.config(&["set", "app", path, "--", value], 0).await;
     }
     shell.config(&["set", "app", "cn=admin", "ou=x"], 64).await;
-    for two in [["db.host=a", "db.port=1"], [r#"db."user"=u"#, "pool=4"], ["db.name=x", "pool=5"], ["a=b", "-1"]] {
+    for two in [["db.host=a", "pool=4"], [r#"groups."cn"=u"#, "pool=5"], ["a=b", "-1"]] {
         shell.config(&[&["set", "app"], &two[..]].concat(), 0).await;
     }
-    let db = json!({"host": "a", "port": 1, "user": "u", "name": "x"});
-    let expected = json!({"groups": {"cn=admin": "ou=x"}, "cn=admin": "--x", "db": db, "pool": 5, "a=b": -1});
+    let db = json!({"host": "a"});
+    let groups = json!({"cn=dev": 1, "cn=admin": "ou=x", "cn": "u"});
+    let expected = json!({"groups": groups, "cn=admin": "--x", "db": db, "pool": 5, "a=b": -1});
     assert_eq!(stored(&shell, "app").await, expected);
 }
 
