@@ -239,7 +239,8 @@ fn key_from_parts(
 /// Ownership: borrows `client`, which must still be freed; the caller frees `*err`. Threads: any; blocks. Errors:
 /// INVALID_ARGUMENT; DEADLINE_EXCEEDED if not everything could be released in time, or if a callback still runs. In the
 /// first case this has still waited for the callbacks, releasing continues in the background, and what is not
-/// released ends with its TTL. DEADLINE_EXCEEDED also if queued writes were not sent; only the first call reports them.
+/// released ends with its TTL. DEADLINE_EXCEEDED also if queued writes of keys were not sent although etcd was
+/// answering; only the first call reports them.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_client_close(
     client: *mut gocore_etcd_client,

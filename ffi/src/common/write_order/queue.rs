@@ -16,6 +16,8 @@ pub(super) struct Queue {
     waiting: BTreeMap<u64, Waiting>,
     /// How many writes closing has dropped, apart from those that [`Waiting::stands_for`] counts.
     dropped: usize,
+    /// When the first of those was called.
+    first_dropped_call: Option<Instant>,
 }
 
 /// What a write that has not ended leaves at each key that it claims.
@@ -28,10 +30,14 @@ pub(super) struct Claim {
 }
 
 struct Waiting {
+    /// When it was called, or the first of the puts that it stands for.
+    called: Instant,
     /// The keys whose earlier values may matter to it. A plain put has none.
     reads: Vec<Span>,
     /// Whether closing must report that it was not sent.
     is_reported: bool,
+    /// Whether all that it writes ends with a lease. Closing does not report it, because it revokes the client's leases.
+    is_leased: bool,
     /// How many earlier puts were dropped in its favour. They are lost unless it is stored.
     stands_for: usize,
 }
@@ -61,7 +67,9 @@ impl Queue {
         let number = self.last_number;
         if self.earlier(number, keys).is_some() {
             let reads = if kind.is_plain_put { Vec::new() } else { keys.used.clone() };
-            self.waiting.insert(number, Waiting { reads, is_reported: kind.is_reported, stands_for: 0 });
+            let write =
+                Waiting { called, reads, is_reported: kind.is_reported, is_leased: keys.is_leased, stands_for: 0 };
+            self.waiting.insert(number, write);
         }
         for span in &keys.claimed {
             self.claims.insert(number, span.clone(), Claim { ended: ended.clone(), called, owner: None });
@@ -72,7 +80,7 @@ impl Queue {
     /// Returns the claims, which may release an owner when they are dropped.
     pub(super) fn leave(&mut self, number: u64, claimed: Vec<Span>, outcome: Outcome) -> Vec<Claim> {
         if let Some(write) = self.waiting.remove(&number).filter(|_| outcome != Outcome::Stored) {
-            self.dropped += write.stands_for + usize::from(write.is_reported && outcome == Outcome::Dropped);
+            self.count_unsent(&write, outcome == Outcome::Dropped);
         }
         claimed.into_iter().filter_map(|span| self.claims.remove(number, span)).collect()
     }
@@ -92,6 +100,13 @@ impl Queue {
         self.claims.of_key(key).for_each(|claim| claim.owner = Some(owner.clone()));
     }
 
+    /// Whether closing must skip this write, if it has the time for so many more writes of `key`. Once it has skipped
+    /// one it goes on, which leaves the last put all the remaining time.
+    pub(super) fn must_skip(&mut self, number: u64, key: &Span, time_for: usize) -> bool {
+        self.waiting.get(&number).is_some_and(|write| write.stands_for > 0)
+            || self.claims.of_key(key.key.clone()).nth(time_for).is_some()
+    }
+
     /// Lets the next write of `key` stand for this one, if both are plain puts, and no write between them may read the
     /// key. If the result is true, this one must leave without being sent.
     pub(super) fn replace_by_next(&mut self, number: u64, key: &Span) -> bool {
@@ -102,15 +117,29 @@ impl Queue {
         if self.waiting.range(number..next).flat_map(|(_, write)| &write.reads).any(|read| read.overlaps(key)) {
             return false;
         }
-        let replaced = self.waiting.remove(&number).map_or(0, |write| write.stands_for + 1);
-        self.waiting.entry(next).and_modify(|write| write.stands_for += replaced);
+        if let (Some(replaced), Some(write)) = (self.waiting.remove(&number), self.waiting.get_mut(&next)) {
+            write.stands_for += replaced.stands_for + 1;
+            write.called = replaced.called;
+        }
         true
     }
 
     /// After closing: how many writes were not sent. Those that still wait never will be. Each is counted once.
-    pub(super) fn take_unsent(&mut self) -> usize {
-        let waiting = std::mem::take(&mut self.waiting).into_values();
-        std::mem::take(&mut self.dropped) + waiting.map(|it| it.stands_for + usize::from(it.is_reported)).sum::<usize>()
+    /// 0 if all were called after `last_success`, which means an outage.
+    pub(super) fn take_unsent(&mut self, last_success: Option<Instant>) -> usize {
+        for write in std::mem::take(&mut self.waiting).into_values() {
+            self.count_unsent(&write, true);
+        }
+        let unsent = std::mem::take(&mut self.dropped);
+        if self.first_dropped_call.take() < last_success { unsent } else { 0 }
+    }
+
+    fn count_unsent(&mut self, write: &Waiting, is_dropped: bool) {
+        let count = write.stands_for + usize::from(write.is_reported && is_dropped);
+        if count > 0 && !write.is_leased {
+            self.dropped += count;
+            self.first_dropped_call = self.first_dropped_call.into_iter().chain([write.called]).min();
+        }
     }
 }
 

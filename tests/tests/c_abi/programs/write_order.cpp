@@ -332,6 +332,21 @@ static void test_closing_with_a_backlog(etcd::Config config, const etcd::Client 
     CHECK(value_of(direct, "/newest") == "300");
 }
 
+/// The revoke deletes all that these transactions write, so it overtakes them.
+static void test_a_lease_does_not_wait_for_its_own_keys(const etcd::Config &config)
+{
+    const auto client = etcd::Client::connect(config);
+    const auto lease = client.lease(1h);
+    bool is_refused = false;
+    for (int n = 0; n < 300; ++n) {
+        const auto txn = etcd::Txn().then(etcd::Op::put("/presence", std::to_string(n), lease.id()));
+        client.kv().commit_async(txn, {}, [&](auto, const etcd::Error &error) { is_refused |= bool(error); });
+    }
+    lease.release();
+    while (!is_refused)
+        CHECK(client.dispatch(0, 30s) > 0);
+}
+
 /// No response arrives, so a write reaches etcd only if it waits for no other.
 static void test_other_keys_are_concurrent(const etcd::Client &client, const etcd::Client &direct)
 {
@@ -368,8 +383,10 @@ int main(int argc, char **argv)
     config.request_timeout = 5s;
     if (argv[3] == std::string("slow"))
         test_a_long_queue_is_no_error_and_a_backlog_is_named(config);
-    else if (argv[3] == std::string("closing"))
-        test_closing_with_a_backlog(config, client);
-    else
+    else if (argv[3] == std::string("held"))
         test_other_keys_are_concurrent(etcd::Client::connect(config), client);
+    else {
+        test_closing_with_a_backlog(config, client);
+        test_a_lease_does_not_wait_for_its_own_keys(config);
+    }
 }
