@@ -76,10 +76,11 @@ template <typename T> inline constexpr bool has_keys<T, std::void_t<typename T::
 
 template <typename T>
 using Inserted = decltype(std::declval<T &>().insert(std::declval<T &>().end(), std::declval<typename T::value_type>()));
+/// A type whose items have its own type, such as nlohmann::json, may be a single value that iterates over itself.
 template <typename T, typename = void> inline constexpr bool is_list = false;
 template <typename T>
 inline constexpr bool is_list<T, std::void_t<typename T::allocator_type, Inserted<T>>> =
-    !is_text<T> && !has_keys<T> && !has_fields<T> && !has_conversion<T>;
+    !std::is_same_v<typename T::value_type, T> && !is_text<T> && !has_keys<T> && !has_fields<T> && !has_conversion<T>;
 
 /// A multimap has no `at`.
 template <typename T, typename = void> inline constexpr bool is_map = false;
