@@ -37,11 +37,19 @@ pub struct Written {
     /// The configuration before the change, after it was converted to such a type and back. Then only the difference
     /// to this is a change.
     pub before: Option<Document>,
+    /// Whether a list whose change is ambiguous with `before` is written as it would be without it.
+    pub replaces_ambiguous_lists: bool,
 }
 
 impl From<Document> for Written {
     fn from(document: Document) -> Self {
-        Self { document, in_other_variants: Vec::new(), may_lack_fields: false, before: None }
+        Self {
+            document,
+            in_other_variants: Vec::new(),
+            may_lack_fields: false,
+            before: None,
+            replaces_ambiguous_lists: false,
+        }
     }
 }
 
@@ -135,6 +143,24 @@ impl Edit {
     pub(crate) fn plain_form(&self, stored: &RawMap) -> Arc<Map> {
         let is_last_read = self.last_read_entries.as_ref() == Some(&stored.entries);
         if is_last_read { Arc::clone(&self.last_read_document) } else { Arc::new(stored.to_plain_map()) }
+    }
+
+    /// Compares each list whose change is ambiguous with its items in `received` instead. Those have the fields that
+    /// the program's type lacks, so these now count as removed. Returns the leaves of these lists.
+    pub(crate) fn compare_ambiguous_lists_with(&mut self, received: &Map) -> Vec<&mut LeafEdit> {
+        let (names, index) = (&self.names, &KeyIndex::new());
+        let changed_maps = MapsInChanges::of(self.leaves.iter().filter_map(|leaf| leaf.change.value.as_ref()));
+        let mut ambiguous = Vec::new();
+        for leaf in &mut self.leaves {
+            let path = &leaf.change.path;
+            let stored = locate(&self.last_read_document, path, leaf.is_new, names, index).1;
+            let was_read = find_with(&self.from_other_layers, path, names, index).is_none();
+            if was_read && with_unknown_fields(leaf, stored, &changed_maps, names).is_err() {
+                leaf.items_before = list_at(received, path, names, index).unwrap_or_default().to_vec();
+                ambiguous.push(leaf);
+            }
+        }
+        ambiguous
     }
 
     /// The changes of the document that is stored now, in its spelling.

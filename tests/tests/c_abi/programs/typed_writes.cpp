@@ -30,6 +30,21 @@ template <> struct gocore::etcd::SettingConversion<Address> {
     }
 };
 
+/// As nlohmann::json, it has the members of a list of itself. Only `Json<true>` has a conversion.
+template <bool converts> struct Json {
+    using value_type = Json;
+    using allocator_type = std::allocator<Json>;
+    const Json *end() const;
+    void insert(const Json *, Json);
+    std::string text;
+};
+template <> struct gocore::etcd::SettingConversion<Json<true>> {
+    static std::string write(const Json<true> &json) { return json.text; }
+    static std::string read(const std::string &text, Json<true> &json) { return json.text = text, ""; }
+};
+static_assert(!std::is_constructible_v<etcd::ConfigValue, Json<false>>);
+static_assert(std::is_constructible_v<etcd::ConfigValue, Json<true>>);
+
 enum class Level { debug, info };
 inline etcd::EnumNames<Level> setting_names(Level) { return {{"debug", Level::debug}, {"info", Level::info}}; }
 
@@ -189,6 +204,21 @@ static void test_an_update_stores_only_its_change(const etcd::Client &client)
     CHECK(shop.source.load().json.find("zone") == std::string::npos);
 }
 
+static void test_only_an_update_of_json_replaces_an_ambiguous_list(const etcd::Client &client)
+{
+    const Fixture<Shop> shop(client, "ambiguous", "SHOP");
+    shop.source.save(R"({"replicas":[{"host":"a","zone":"east"}]})");
+    const auto replace = [](Shop &it) { it.replicas = {{"b", "", 1s}}; };
+    etcd::Error error;
+    CHECK(!shop.manager.update(replace, error) && says(error, "it is not clear where they belong"));
+    shop.manager.update([&](std::string_view) {
+        Shop it = etcd::ConfigSnapshot::received().get<Shop>("");
+        replace(it);
+        return etcd::ConfigValue(it).to_json();
+    });
+    CHECK(shop.stores(R"({"replicas":[{"host":"b","password":"","timeout":"1s"}]})"));
+}
+
 static void test_concurrent_updates_lose_nothing(const etcd::Client &client)
 {
     const auto count = [&] {
@@ -236,6 +266,7 @@ int main(int argc, char **argv)
     const auto client = etcd::Client::connect(config);
     test_own_types(client);
     test_an_update_stores_only_its_change(client);
+    test_only_an_update_of_json_replaces_an_ambiguous_list(client);
     test_concurrent_updates_lose_nothing(client);
     test_set_of_a_struct(client);
 }

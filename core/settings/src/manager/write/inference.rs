@@ -35,7 +35,7 @@ pub(crate) fn infer_edit<V>(
     CurrentLayers { base, upper }: CurrentLayers,
     former_values: &FormerValues,
 ) -> Result<Edit> {
-    let Written { document, in_other_variants, may_lack_fields, before: converted } = written;
+    let Written { document, in_other_variants, may_lack_fields, before: converted, replaces_ambiguous_lists } = written;
     let before = converted.as_ref().map_or(&*snapshot.document, Document::nested);
     let (wanted, names, index) = (document.nested(), &settings.names, &KeyIndex::new());
     let mut changes = difference(before, wanted);
@@ -100,7 +100,7 @@ pub(crate) fn infer_edit<V>(
     }
     changed.extend(unchanged);
     let from_other_layers = settings.values_of_other_layers(&snapshot.merged, snapshot.base.as_deref());
-    let edit = Edit {
+    let mut edit = Edit {
         leaves: changed,
         last_read_document,
         last_read_entries,
@@ -109,6 +109,14 @@ pub(crate) fn infer_edit<V>(
         from_other_layers,
         names: names.clone(),
     };
+    if *replaces_ambiguous_lists && converted.is_some() {
+        for leaf in edit.compare_ambiguous_lists_with(&snapshot.document) {
+            match settings.strict {
+                true => leaf.hide_unknown_fields(settings.defaults.nested(), &KeyIndex::new()),
+                false => check_unknown_values_stay(std::slice::from_ref(leaf), &stored, settings)?,
+            }
+        }
+    }
     // The errors of the checks of lists say more.
     secrets_check.map_err(|secret| edit.changes(base.as_deref()).err().unwrap_or(secret))?;
     Ok(edit)
