@@ -8,8 +8,9 @@ static std::chrono::steady_clock::duration expect_failures(const etcd::Client &c
     const auto keys = client.kv().view(etcd::Range::prefix("/new/"));
     const auto service = client.service_view("new");
     CHECK(thrown_by([&] { return keys.get("/new/k"); }) == GOCORE_ETCD_STATUS_UNAVAILABLE);
-    CHECK(thrown_by([&] { return keys.list(); }) == GOCORE_ETCD_STATUS_DEADLINE_EXCEEDED && keys.size() == 0);
-    CHECK(thrown_by([&] { return service.instances(); }) == GOCORE_ETCD_STATUS_DEADLINE_EXCEEDED);
+    CHECK(thrown_by([&] { return keys.list(); }) == GOCORE_ETCD_STATUS_UNAVAILABLE && keys.size() == 0);
+    etcd::Error error;
+    CHECK(service.instances(error).empty() && error.status() == GOCORE_ETCD_STATUS_UNAVAILABLE && error.retryable());
     CHECK(!service.pick() && !service.call());
     return std::chrono::steady_clock::now() - began;
 }
