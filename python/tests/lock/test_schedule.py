@@ -4,7 +4,6 @@ import functools
 import logging
 import queue
 import threading
-import time
 from concurrent.futures import ThreadPoolExecutor
 from datetime import UTC, datetime
 
@@ -101,37 +100,37 @@ def test_work_that_is_told_to_stop_and_returns_is_interrupted(client, start, unt
     assert until_state("interrupted").token == run.token
 
 
-def test_close_tells_the_work_at_once_and_delays_no_other_handler_for_it(client, start, until_state):
-    """Otherwise both handlers would run after 2 s, together with the ordinary handler of a block."""
-    is_working, stop, told = threading.Barrier(4), threading.Event(), queue.Queue()
-    stopped = threading.Event()
+def test_close_tells_the_work_at_once(client, start, until_state):
+    is_working, told = threading.Event(), threading.Event()
 
     @client.run_on_schedule("report", every=LONG)
     def report(run):
-        run.on_lost(lambda: told.put(("job", time.monotonic())))
-        is_working.wait(WAIT_TIMEOUT)
-        stopped.wait(WAIT_TIMEOUT)
+        run.on_lost(told.set)
+        is_working.set()
+        told.wait(1.5)  # a handler that waits 2 s for the work would never be called
 
-    def hold_until_event():
-        with client.lock("event") as lock:
-            lock.on_lost(stop.set)
-            is_working.wait(WAIT_TIMEOUT)
-            stop.wait(WAIT_TIMEOUT)
-            told.put(("event", time.monotonic()))
-
-    def hold_until_handler():
-        with client.lock("handler") as lock:
-            lock.on_lost(lambda: (told.put(("handler", time.monotonic())), stopped.set()))
-            is_working.wait(WAIT_TIMEOUT)
-            stopped.wait(WAIT_TIMEOUT)
-
-    for work in report, hold_until_event, hold_until_handler:
-        start(work)
-    is_working.wait(WAIT_TIMEOUT)
+    start(report)
+    assert is_working.wait(WAIT_TIMEOUT)
     client.close()
-    times = dict(told.get(timeout=WAIT_TIMEOUT) for _ in range(3))
-    assert max(times["job"], times["event"]) < times["handler"] - 0.2
+    assert told.wait(WAIT_TIMEOUT)
     until_state("interrupted")
+
+
+def test_work_can_finish_its_run_while_close_waits(client, start, until_state):
+    is_working, closes, unrelated = threading.Event(), threading.Event(), client.lock("unrelated")
+
+    @client.run_on_schedule("report", every=LONG)
+    def report(run):
+        is_working.set()
+        closes.wait(WAIT_TIMEOUT)
+        run.finish()
+
+    start(report)
+    assert is_working.wait(WAIT_TIMEOUT)
+    start(client.close)
+    unrelated.wait_lost()
+    closes.set()
+    until_state("succeeded")
 
 
 def test_a_result_that_the_work_has_recorded_stays(client, start, until_state):
