@@ -12,7 +12,6 @@ from typing import TYPE_CHECKING, Any, Final, Generic, Literal, TypeVar, cast
 from gocore_etcd._election import AGAIN, Again
 from gocore_etcd._internal.handlers.handlers import SingleEvent, Subscription
 from gocore_etcd._internal.handlers.handlers_async import EVENT_LOOP_RUNNER
-from gocore_etcd._internal.held.repeated_cancellation import RepeatedCancellation
 from gocore_etcd._internal.process.log import emit
 
 if TYPE_CHECKING:
@@ -24,7 +23,7 @@ if TYPE_CHECKING:
 T = TypeVar("T")
 
 WARNING_DELAY: Final = 10
-"""How long the work may go on after a loss without a warning or a second cancellation, in seconds."""
+"""How long the work may go on after a loss without a warning, in seconds."""
 
 CLEANUP_TIME: Final = 2.5
 """For how long a cancellation that is only repeated does not reach the work, in seconds. ``close`` waits as long."""
@@ -91,8 +90,8 @@ class Term(Generic[T]):
         # Otherwise the work has released its key, and may go on.
 
     def _on_lost(self, task: asyncio.Task[Any]) -> None:
-        self.has_stopped_work = True
-        self._cleanup.callback(RepeatedCancellation(task, f"{self._held.key} was lost", WARNING_DELAY).end)
+        self._stop(task)
+        # Work that goes on is not cancelled again: it may delay the cancellation on purpose, to wait for its thread.
         warn = partial(emit, logging.WARNING, _STILL_RUNS[self._role], WARNING_DELAY, self._held.key)
         self._cleanup.callback(task.get_loop().call_later(WARNING_DELAY, warn).cancel)
 
