@@ -92,6 +92,14 @@ def test_a_function_that_uses_locals_gets_no_hidden_variable(client):
     assert render(client) == {"client"}
 
 
+def test_a_function_that_uses_vars_gets_no_hidden_variable(client):
+    def render(client):
+        client.lock("k")
+        return set(vars())
+
+    assert render(client) == {"client"}
+
+
 def test_asking_again_ends_it_but_not_before_its_ttl(client):
     began = time.monotonic()
     client.lock("/k/", TTL)

@@ -37,6 +37,9 @@ _GENERATOR: Final = 0x20
 _COROUTINE: Final = 0x80
 _ASYNC_GENERATOR: Final = 0x200
 
+_READS_VARIABLES: Final = frozenset({"locals", "vars"})
+"""The built-in functions that would show a hidden variable to the program."""
+
 _MIN_CHECK_INTERVAL: Final = 1.0
 """In seconds. See :class:`_EndCheck`."""
 
@@ -137,13 +140,13 @@ def _add_variable(frame: FrameType, name: str, value: object) -> bool:
 
 
 def _calls_locals(code: CodeType) -> bool:
-    if "locals" not in code.co_names:
+    if _READS_VARIABLES.isdisjoint(code.co_names):
         return False
     import dis  # noqa: PLC0415 - few programs need it
 
     # The name may also be that of an attribute, as in each `assert` under pytest.
     loads = (each for each in dis.get_instructions(code) if each.opname in {"LOAD_GLOBAL", "LOAD_NAME"})
-    return any(each.argval == "locals" for each in loads)
+    return any(each.argval in _READS_VARIABLES for each in loads)
 
 
 def _end_test(frame: FrameType) -> Callable[[], bool]:
