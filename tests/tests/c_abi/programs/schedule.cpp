@@ -2,6 +2,8 @@
 
 #include "check.hpp"
 
+#include <algorithm>
+#include <atomic>
 #include <stdexcept>
 #include <thread>
 
@@ -101,6 +103,29 @@ static void test_stopped_work_is_interrupted(const etcd::Config &config, const s
     CHECK(stopped.nth(0) == token && until_state(observer, name, etcd::JobState::interrupted).token == token);
 }
 
+static void test_work_that_has_returned_succeeds_if_the_client_closes_during_its_writes(const etcd::Config &config)
+{
+    const size_t puts = 30;
+    Recorder<bool> stored;
+    Recorder<size_t> stored_at_return;
+    std::atomic<size_t> count{0};
+    auto host = etcd::Client::connect(config);
+    const auto note = [&](int64_t, const etcd::Error &error) {
+        count++;
+        stored.add(!error);
+    };
+    const auto work = [&](const etcd::JobRun &run) {
+        for (size_t put = 0; put < puts; put++)
+            run.lock().put_async("/schedule-cpp/queued", "", {}, note);
+        stored_at_return.add(count.load());
+    };
+    const auto job = host.run_on_schedule("queues", missed(host, "queues"), work, [](int64_t) {});
+    CHECK(stored.nth(std::min(stored_at_return.nth(0) + 15, puts - 1)));
+    host.close();
+    CHECK(stored.nth(puts - 1));
+    until_state(etcd::Client::connect(config), "queues", etcd::JobState::succeeded);
+}
+
 int main(int argc, char **argv)
 {
     CHECK(argc > 1);
@@ -110,6 +135,7 @@ int main(int argc, char **argv)
     test_a_wrong_schedule_is_refused(client);
     test_the_outcome_is_recorded(client);
     test_a_failed_run_is_repeated_with_attempts(client);
+    test_work_that_has_returned_succeeds_if_the_client_closes_during_its_writes(config);
     test_stopped_work_is_interrupted(config, "closed", [](etcd::Client &host, auto &) { host.close(); });
     test_stopped_work_is_interrupted(config, "cancelled", [](auto &, etcd::Subscription &job) { job.cancel(); });
     test_stopped_work_is_interrupted(config, "lost", [](etcd::Client &host, auto &) {
