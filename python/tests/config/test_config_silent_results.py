@@ -6,7 +6,7 @@ from urllib.parse import urlparse
 
 import pytest
 
-from gocore_etcd import DeadlineExceededError, FileSource, MalformedError, ReadOnlyError, config
+from gocore_etcd import DeadlineExceededError, FileSource, InvalidArgumentError, MalformedError, ReadOnlyError, config
 from support.app_settings import Settings
 
 
@@ -40,6 +40,24 @@ def test_an_update_removes_the_undeclared_value_that_its_copy_lacks(make_manager
     assert FileSource(config_dir.path, "app").load().nested() == {"timeout": 3, "other": 1}
 
 
+@pytest.mark.parametrize("others", [{"mailer": {"password": "p"}}, {"legacy": 1, "older": 2}])
+def test_an_update_of_only_its_own_keys_keeps_those_of_other_programs(make_manager, config_dir, others):
+    file = FileSource(config_dir.path, "app")
+    file.save(others)
+    settings = make_manager({"port": 80})
+    with pytest.raises(InvalidArgumentError, match=next(iter(others))):
+        settings.update(lambda newest: {"port": newest["port"] + 1})
+    assert file.load().nested() == others
+
+    def delete_others(newest):
+        for key in others:
+            del newest[key]
+        return {"port": 81}
+
+    settings.update(delete_others)
+    assert file.load().nested() == {"port": 81}
+
+
 def test_a_document_that_just_fits_into_a_request_can_still_be_changed(make_manager, client):
     source = client.config_source("app")
     source.save({"text": "x" * 1_560_000, "port": 1})
@@ -55,11 +73,15 @@ VALUES = {"banner": " Big sale ", "hosts": "a,b", "groups": {"night shift": "x"}
         ("hosts", ValueError("hush")),
         {"hosts": [KeyError("hush")]},
         {"groups": {"a": KeyError("hush")}},
+        ("hosts", "hush is unknown"),
+        {"hosts": ["hush is unknown"]},
+        {"groups": {"a": "hush is unknown"}},
+        {"hosts: hush is unknown"},
         {ValueError("hush")},
         frozenset({ValueError("hush")}),
     ],
 )
-def test_a_validator_that_returns_exceptions_refuses_and_is_not_quoted(make_manager, verdict):
+def test_a_validator_that_returns_its_problems_refuses_and_is_not_quoted(make_manager, verdict):
     with pytest.raises(MalformedError, match=f"returned a {type(verdict).__name__} of problems") as caught:
         make_manager(VALUES, validate=lambda _: verdict).read()
     assert "hush" not in str(caught.value)
@@ -74,6 +96,7 @@ def test_a_validator_that_returns_exceptions_refuses_and_is_not_quoted(make_mana
         lambda it: {"banner": it["banner"].strip().upper(), "hosts": it["hosts"].split(",")},
         lambda it: {"groups": {**it["groups"], "cron": "0 2 * * *"}},
         lambda _: ("ok", "looks fine"),
+        lambda _: {"banner": "Sale for you", "hosts": "a and b", "groups": {"night shift": "x and y"}},
         lambda it: set(it["groups"]),
         lambda it: tuple(it["hosts"].split(",")),
         lambda _: urlparse("http://a.test/a b"),
