@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::{self, File};
 use std::io::Read;
+use std::panic::AssertUnwindSafe;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex};
 use std::{fmt, io};
@@ -31,7 +32,8 @@ const MAX_TRIES: usize = 100;
 #[derive(Default)]
 pub(super) struct Secrets {
     /// Only in the source of a manager.
-    fields: Option<Arc<dyn SecretFields>>,
+    /// They never change, so a `FileSource` stays unwind safe.
+    fields: Option<AssertUnwindSafe<Arc<dyn SecretFields>>>,
     history: Mutex<History>,
 }
 
@@ -61,7 +63,7 @@ impl fmt::Debug for Secrets {
 
 impl Secrets {
     pub(super) fn for_fields(fields: Arc<dyn SecretFields>) -> Self {
-        Self { fields: Some(fields), ..Self::default() }
+        Self { fields: Some(AssertUnwindSafe(fields)), ..Self::default() }
     }
 
     /// See [`FileBackend::secret_keys`](crate::source::FileBackend::secret_keys).
