@@ -41,7 +41,7 @@ pub(crate) fn parse(text: &str) -> Result<Value, YamlError> {
     read(text).map(|parsed| parsed.value.value())
 }
 
-/// As [`parse`], with the text of each scalar.
+/// Parses a text, and keeps the text of each scalar.
 pub fn read(text: &str) -> Result<ParsedYaml, YamlError> {
     UnexpandedYaml::read(text)?.expand()
 }
