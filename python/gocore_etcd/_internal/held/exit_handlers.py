@@ -1,23 +1,29 @@
-"""Recognizes the handlers of a loss that end the process. ``close`` lets the work end before it calls those."""
+"""Recognizes the handlers of a loss that only end the process. ``close`` lets the work end before it calls those."""
 
 from __future__ import annotations
 
+import logging
 import os
 from functools import partial
-from itertools import pairwise
-from types import CodeType
+from types import FunctionType, ModuleType
+from typing import Final
+
+_EXITS: Final = frozenset({"_exit", "abort"})
+_OUTPUT: Final = frozenset({"print", "stderr", "write", "flush", "info", "warning", "error", "critical"})
 
 
 def ends_process(handler: object) -> bool:
-    """Whether it is ``os._exit`` or ``os.abort``, or its own code names one of them without asking why it is called."""
+    """Whether it is ``os._exit`` or ``os.abort``, or calls one of them, and apart from that only writes a message.
+
+    A handler that does anything else may have to stop something, so it must not be skipped.
+    """
     if isinstance(handler, partial):
         handler = handler.func
-    code = getattr(handler, "__code__", None)
-    if not isinstance(code, CodeType):
+    function = getattr(handler, "__func__", handler)
+    if not isinstance(function, FunctionType):
         return handler is os._exit or handler is os.abort
-    if "loss_reason" in code.co_names or {"_exit", "abort"}.isdisjoint(code.co_names):
-        return False
-    import dis  # noqa: PLC0415 - few programs need it
-
-    names = pairwise(each.argval for each in dis.get_instructions(code))
-    return any(pair in (("os", "_exit"), ("os", "abort")) for pair in names)
+    code = function.__code__
+    names = set(code.co_names)
+    others = [function.__globals__.get(name) for name in names - _EXITS - _OUTPUT]
+    only_writes = not code.co_freevars and all(isinstance(each, (ModuleType, logging.Logger)) for each in others)
+    return only_writes and os in others and not names.isdisjoint(_EXITS)
