@@ -118,6 +118,16 @@ def test_the_host_of_an_overlay_is_not_stored_with_the_password_of_the_base(make
     assert base.load().nested() == {"db": new}
 
 
+@pytest.mark.parametrize(("own", "upper"), [("", {"host": "new"}), ("hush1", {"pool": 9})])
+def test_a_section_is_stored_unless_it_pairs_a_name_with_another_password(make_manager, base, tmp_path, own, upper):
+    base.save({"db": {"host": "old", "password": own}})
+    overlay = FileSource(tmp_path, "canary")
+    overlay.save({"db": {**upper, "password": "hush2"}})
+    settings = make_manager({"db": {"host": "", "password": "", "pool": 1}}, source=base, overlays=[overlay])
+    settings.set("db", settings.read()["db"])
+    assert base.load().nested() == {"db": {"host": "old", "password": own, "pool": 1, **upper}}
+
+
 class Queue(pydantic.BaseModel):
     host: str = "localhost"
     password: pydantic.SecretStr = pydantic.SecretStr("guest")

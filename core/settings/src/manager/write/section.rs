@@ -20,7 +20,7 @@ use common::error::{Error, Result};
 /// `upper` merges the layers above the base.
 ///
 /// # Errors
-/// InvalidArgument for a map that has a secret of a higher layer at another path, or that would pair another value of
+/// InvalidArgument for a map that has a secret of a higher layer at another path, or that would pair another string of
 /// such a layer with the base's own secret.
 pub(crate) fn to_store<'a, V>(
     assignment: &'a Assignment,
@@ -72,13 +72,15 @@ pub(crate) fn to_store<'a, V>(
             let is_stored = own.is_some_and(|own| own.value() == given);
             if !secrets.is_received(path, &given, index) {
                 let current = find_with(&active.document, path, names, index);
-                if is_from_upper && !is_stored && current.is_some_and(|(_, current)| *current == given) {
+                // A host or a user belongs to its password. The size of a pool does not.
+                let is_name = given.as_str().is_some();
+                if is_from_upper && is_name && !is_stored && current.is_some_and(|(_, current)| *current == given) {
                     promoted = Some(shown(path));
                 }
                 return true;
             }
             let Some(own) = own else { return false };
-            if !is_stored {
+            if !is_stored && own.value().as_str() != Some("") {
                 kept_secret = Some(shown(path));
             }
             *value = own.clone();
