@@ -186,3 +186,27 @@ async fn writes_that_an_overdue_turn_has_released_send_no_outdated_save() {
     join_all((0..20).map(set)).await;
     assert_eq!(saves.load(Ordering::Relaxed), 20);
 }
+
+/// Only a source that edits its document itself could send one. `Counted` hides that ability.
+#[tokio::test]
+async fn etcd_gets_no_transaction_for_an_outdated_set() {
+    let server = Server::plain().await;
+    let source = client_of(&server).await.config_source("app").expect("a source");
+    source.save(&Document::from_yaml("n0: 0").expect("YAML")).await.expect("save");
+    let source = Some(Arc::new(source) as _);
+    let engine = Engine::new(Setup { name: "app".into(), source, ..Setup::default() }, ()).expect("valid");
+    let assign = async |path: &str| {
+        let assignment = Assignment::new(path, Some(&1.into()), "");
+        engine.assign(assignment, /* waits_for_turn */ false).await.expect("a candidate")
+    };
+    // Both start from the same document, so the first save makes the second outdated.
+    let steps = [assign("n1").await, assign("n2").await];
+    let before = server.metrics().await.requests_of("Txn");
+    for mut step in steps {
+        while let Step::Validate(candidate) = step {
+            let document = candidate.document().clone();
+            step = engine.accept(*candidate, document, ()).await.expect("the next step");
+        }
+    }
+    assert_eq!(server.metrics().await.requests_of("Txn") - before, 2);
+}
