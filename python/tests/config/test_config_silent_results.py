@@ -58,6 +58,21 @@ def test_an_update_of_only_its_own_keys_keeps_those_of_other_programs(make_manag
     assert file.load().nested() == {"port": 81}
 
 
+@pytest.mark.parametrize(
+    ("change", "stored"),
+    [
+        (lambda it: {key: value for key, value in it.items() if key != "db"}, {"port": 81}),
+        (lambda it: {"port": it["port"], "database": it["db"]}, {"port": 81, "database": {"host": "h"}}),
+        (lambda _: {"port": 80, "database": {}}, {"port": 80}),
+    ],
+    ids=["remove", "rename", "reset"],
+)
+def test_an_update_can_drop_an_undeclared_section_on_purpose(make_manager, config_dir, change, stored):
+    config_dir.write("port: 81\ndb: {host: h}\n")
+    make_manager({"port": 80, "database": {}}).update(change)
+    assert FileSource(config_dir.path, "app").load().nested() == stored
+
+
 def test_a_document_that_just_fits_into_a_request_can_still_be_changed(make_manager, client):
     source = client.config_source("app")
     source.save({"text": "x" * 1_560_000, "port": 1})
@@ -75,7 +90,7 @@ VALUES = {"banner": " Big sale ", "hosts": "a,b", "groups": {"night shift": "x"}
         {"groups": {"a": KeyError("hush")}},
         ("hosts", "hush is unknown"),
         {"hosts": ["hush is unknown"]},
-        {"groups": {"a": "hush is unknown"}},
+        {"groups": {"night shift": ["hush is unknown"]}},
         {"hosts: hush is unknown"},
         {ValueError("hush")},
         frozenset({ValueError("hush")}),
@@ -95,7 +110,9 @@ def test_a_validator_that_returns_its_problems_refuses_and_is_not_quoted(make_ma
         lambda it: {**it, "greeting": "a default of the schema"},
         lambda it: {"banner": it["banner"].strip().upper(), "hosts": it["hosts"].split(",")},
         lambda it: {"groups": {**it["groups"], "cron": "0 2 * * *"}},
-        lambda _: ("ok", "looks fine"),
+        lambda _: ("ok", "hosts are free"),
+        lambda _: {"errors": [], "warnings": ["hosts are few"]},
+        lambda _: {"banner": "Hi x"},
         lambda _: {"banner": "Sale for you", "hosts": "a and b", "groups": {"night shift": "x and y"}},
         lambda it: set(it["groups"]),
         lambda it: tuple(it["hosts"].split(",")),
