@@ -6,6 +6,7 @@
 
 #![expect(clippy::disallowed_types, reason = "a caller waits only while 512 threads are busy")]
 
+use std::cell::Cell;
 use std::net::{SocketAddr, ToSocketAddrs};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
@@ -64,9 +65,9 @@ pub async fn run<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) -
         drop(reply.send(work()));
         drop(permit);
     };
-    #[cfg(test)]
-    let job = tests::holding_paused_clock(job);
-    start_with_retries(Box::new(job)).await.map_err(Failure::NoThread)?;
+    let job: Job = Box::new(job);
+    let job = if let Some(wrap) = WRAP_JOB.get() { wrap(job) } else { job };
+    start_with_retries(job).await.map_err(Failure::NoThread)?;
     result.await.map_err(|_| Failure::Panicked)
 }
 
@@ -109,7 +110,13 @@ pub fn start_thread(name: &str, work: impl FnOnce() + Send + 'static) -> io::Res
     (threads().start)(name, Box::new(work))
 }
 
-type Job = Box<dyn FnOnce() + Send>;
+/// Work for a thread.
+pub type Job = Box<dyn FnOnce() + Send>;
+
+thread_local! {
+    /// For tests with a paused clock, which must not advance while a job runs: wraps each job that this thread starts.
+    pub static WRAP_JOB: Cell<Option<fn(Job) -> Job>> = const { Cell::new(None) };
+}
 
 /// How threads are started and counted. Programs in C and Python need more than the default: they handle signals, fork,
 /// and expect no thread after their last client.

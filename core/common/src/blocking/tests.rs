@@ -1,25 +1,8 @@
 //! A real shortage of threads affects the whole process, so the tests of C and Python cause it.
 
-use std::cell::Cell;
 use std::sync::mpsc;
 
 use super::*;
-
-thread_local! {
-    static HOLDS_PAUSED_CLOCK: Cell<bool> = const { Cell::new(true) };
-}
-
-/// For unit tests with a paused clock. tokio advances it whenever all tasks wait, except during `spawn_blocking`.
-pub(super) fn holding_paused_clock(job: impl FnOnce() + Send) -> impl FnOnce() + Send {
-    let (running, ended) = mpsc::channel::<()>();
-    if HOLDS_PAUSED_CLOCK.get() {
-        tokio::task::spawn_blocking(move || ended.recv());
-    }
-    move || {
-        job();
-        drop(running);
-    }
-}
 
 #[tokio::test]
 async fn a_panic_of_the_work_is_an_error() {
@@ -29,7 +12,6 @@ async fn a_panic_of_the_work_is_an_error() {
 
 #[test]
 fn a_runtime_shuts_down_while_work_hangs() {
-    HOLDS_PAUSED_CLOCK.set(false);
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
     let ((begin, begun), (release, released)) = (oneshot::channel(), mpsc::channel());
     runtime.spawn(run(move || {

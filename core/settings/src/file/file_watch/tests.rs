@@ -96,6 +96,7 @@ async fn a_file_that_stays_open_is_read_after_a_long_pause() {
     let is_noticed = async || watch.notifications.is_being_written().then_some(());
     eventually(WAIT_TIMEOUT, "the write is noticed", is_noticed).await;
     tokio::time::pause();
+    gocore_etcd_tests::clock::hold_during_blocking_work();
     let written_at = Instant::now();
     assert!(watch.next().await.unwrap().document.is_some());
     assert!(written_at.elapsed() >= READ_INTERVAL);
@@ -120,6 +121,7 @@ async fn a_write_without_an_open_is_read_after_a_short_pause() {
     watch.postpone_read();
     assert_eq!(watch.next_read_at, watch.written_at + UNSEEN_WRITER_DELAY);
     tokio::time::pause();
+    gocore_etcd_tests::clock::hold_during_blocking_work();
     assert_eq!(watch.next().await.unwrap().document, Document::from_yaml("port: 1").ok());
 }
 
