@@ -23,6 +23,10 @@ async fn the_extension_or_the_flag_chooses_the_format() {
 
     fs::write(&toml, "# version = 1\n").unwrap();
     assert!(shell.config(&["import", "app", &toml], 65).await.err.contains("no values"));
+    fs::write(&json, "{}").unwrap();
+    shell.config(&["import", "empty", &json], 0).await;
+    shell.config(&["export", "empty", &toml], 0).await;
+    shell.config(&["import", "copy", &toml], 0).await;
 }
 
 #[tokio::test]
