@@ -113,9 +113,11 @@ pub fn start_thread(name: &str, work: impl FnOnce() + Send + 'static) -> io::Res
 /// Work for a thread.
 pub type Job = Box<dyn FnOnce() + Send>;
 
+type Wrapper = fn(Job) -> Job;
+
 thread_local! {
     /// For tests with a paused clock, which must not advance while a job runs: wraps each job that this thread starts.
-    pub static WRAP_JOB: Cell<Option<fn(Job) -> Job>> = const { Cell::new(None) };
+    pub static WRAP_JOB: Cell<Option<Wrapper>> = const { Cell::new(None) };
 }
 
 /// How threads are started and counted. Programs in C and Python need more than the default: they handle signals, fork,
