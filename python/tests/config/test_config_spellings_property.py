@@ -13,7 +13,8 @@ from gocore_etcd import config
 pydantic = pytest.importorskip("pydantic")
 
 FIRST_SEED = int(os.environ.get("GOCORE_ETCD_SEED", "0"))
-DOCUMENTS = 200 if os.environ.get("GOCORE_ETCD_ALL") else 30
+DOCUMENTS = 30
+ROUNDS = 7 if os.environ.get("GOCORE_ETCD_ALL") else 1
 
 
 @dataclass
@@ -117,9 +118,10 @@ def check_document(client, defaults, seed):
         assert values_of(read) == values_of(manager.get()) == values, f"seed {seed}: {method} {path} in {document}"
 
 
+@pytest.mark.parametrize("first_seed", range(FIRST_SEED, FIRST_SEED + ROUNDS * DOCUMENTS, DOCUMENTS))
 @pytest.mark.parametrize(
     "defaults", [Settings, OptionalSection, Model, DEFAULTS], ids=["dataclass", "optional", "model", "dict"]
 )
-def test_no_value_is_lost_between_two_spellings(client, defaults):
-    for seed in range(FIRST_SEED, FIRST_SEED + DOCUMENTS):
+def test_no_value_is_lost_between_two_spellings(client, defaults, first_seed):
+    for seed in range(first_seed, first_seed + DOCUMENTS):
         check_document(client, defaults, seed)
