@@ -158,7 +158,10 @@ print(loops_of(source), loops_of(source), flush=True)
 
 
 def test_a_program_ends_without_a_warning_about_the_loop(script):
-    assert script.run(COUNTING, "-X", "dev") == (0, "1 1\n", "")
+    code, out, err = script.run(COUNTING, "-X", "dev")
+    # In development mode, asyncio reports every step of more than 100 ms. That only depends on the machine.
+    warnings = [line for line in err.splitlines() if not line.startswith("Executing <")]
+    assert (code, out, warnings) == (0, "1 1\n", [])
 
 
 def test_a_forked_child_gets_its_own_loop_and_leaves_that_of_its_parent_alone(script):
