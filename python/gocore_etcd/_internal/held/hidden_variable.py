@@ -17,7 +17,7 @@ from opcode import opname
 from typing import TYPE_CHECKING, Final, NamedTuple, TypeVar
 
 from gocore_etcd._internal.handlers.running_work import current_task
-from gocore_etcd._internal.process.threads import IS_FREE_THREADED, uses_greenlets
+from gocore_etcd._internal.process.threads import IS_FREE_THREADED, disown, uses_greenlets
 from gocore_etcd._internal.waiting import dispatch
 from gocore_etcd._native import Run
 
@@ -87,7 +87,9 @@ def keep_if_dropped(held: W, folder: str, name: str) -> W:
         place = _Place(id(frame), id(frame.f_code), frame.f_lasti, frame.f_lineno)
         on_drop = partial(_on_drop, held._client, held._native, folder, name, place)  # noqa: SLF001
         # Ctrl-C would be lost in this callback, as in `__del__`. But a `with` block or a release can remove it.
-        held._on_drop = weakref.ref(held, on_drop)  # noqa: SLF001
+        held._on_drop = reference = weakref.ref(held, on_drop)  # noqa: SLF001
+        # Each of these keeps the lock, which another thread may drop.
+        disown(reference, on_drop, on_drop.args)
     return held
 
 
