@@ -15,6 +15,9 @@ class LossReason(enum.StrEnum):
     restore from a backup."""
     CLOSED = "closed"
     """The client was closed."""
+    STOPPED = "stopped"
+    """The run of a job must stop: at its time limit, or because the wait of ``stop_jobs`` has run out. Its key stays in
+    etcd until its work has ended."""
 
 
 def convert_loss_reason(name: str | None) -> LossReason | None:

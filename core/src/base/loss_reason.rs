@@ -11,4 +11,7 @@ pub enum LossReason {
     Deleted,
     /// The client was closed.
     Closed,
+    /// The run of a job must stop: at its time limit, or because the wait of
+    /// [`stop_jobs`](crate::Client::stop_jobs) has run out. Its key stays in etcd until its work has ended.
+    Stopped,
 }
