@@ -125,6 +125,15 @@ pub fn panic_message(panic: &(dyn std::any::Any + Send)) -> &str {
     text.unwrap_or("no message")
 }
 
+/// The message of a program's error, followed by those of its sources that it does not quote.
+pub fn with_causes(error: &(dyn StdError + 'static)) -> String {
+    /// An error may be its own source.
+    const MAX_CAUSES: usize = 16;
+    let causes = std::iter::successors(error.source(), |cause| (*cause).source()).take(MAX_CAUSES);
+    let add = |text: String, cause: String| if text.contains(&cause) { text } else { format!("{text}: {cause}") };
+    causes.map(ToString::to_string).fold(error.to_string(), add)
+}
+
 /// Why an operation failed. Cheap to clone, because several callers may get the same error.
 ///
 /// The library adds no secrets, but quotes what your own code reports. See "Secrets" in `docs/reference/errors.md`. A
@@ -145,8 +154,6 @@ struct Repr {
     maybe_applied: bool,
     is_outage: bool,
     compact_revision: Option<i64>,
-    /// For Closed: the id of the client whose closing is the reason. 0 if that is unknown.
-    closed_client: usize,
     source: Option<Arc<dyn StdError + Send + Sync>>,
 }
 
@@ -165,7 +172,6 @@ impl Error {
             maybe_applied: false,
             is_outage: false,
             compact_revision,
-            closed_client: 0,
             source,
         }))
     }
@@ -179,17 +185,6 @@ impl Error {
     #[doc(hidden)]
     pub fn closed(op: &'static str) -> Self {
         Self::new(ErrorKind::Closed, op).with_detail("the client was closed")
-    }
-
-    #[doc(hidden)]
-    pub fn with_closed_client(mut self, id: usize) -> Self {
-        self.0.closed_client = id;
-        self
-    }
-
-    #[doc(hidden)]
-    pub fn closed_client(&self) -> Option<usize> {
-        Some(self.0.closed_client).filter(|id| *id != 0)
     }
 
     /// Sets the key, path or other name that the error is about.

@@ -9,7 +9,7 @@ use tokio::sync::watch;
 use tokio_util::sync::DropGuard;
 
 use crate::manager::engine::changes::Changes;
-use common::error::{Error, panic_message};
+use common::error::{Error, panic_message, with_causes};
 
 /// None until a configuration without defaults is loaded, and after its reset.
 pub(super) type Active<T> = Option<Arc<T>>;
@@ -47,7 +47,7 @@ pub(super) async fn run_async<T: Send + Sync + 'static, F>(
         let (Some(old), Some(new)) = (change.old.clone().or(initial.clone()), change.new.clone()) else { continue };
         let why = match AssertUnwindSafe(async { handler(old, new).await }).catch_unwind().await {
             Ok(Ok(())) => continue,
-            Ok(Err(error)) => error.to_string(),
+            Ok(Err(error)) => with_causes(&*error),
             Err(panic) => format!("it panicked: {}", panic_message(&*panic)),
         };
         failed(&why);
