@@ -13,6 +13,24 @@ fn the_message_has_the_operation_the_kind_the_key_and_the_flags() {
 }
 
 #[test]
+fn the_causes_of_an_error_follow_its_message_unless_it_quotes_them() {
+    #[derive(Debug)]
+    struct Context(&'static str, Box<dyn StdError>);
+    impl fmt::Display for Context {
+        fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+            f.write_str(self.0)
+        }
+    }
+    impl StdError for Context {
+        fn source(&self) -> Option<&(dyn StdError + 'static)> {
+            Some(&*self.1)
+        }
+    }
+    let error = Context("no report", Box::new(Context("cannot write: no disk", "no disk".into())));
+    assert_eq!(with_causes(&error), "no report: cannot write: no disk");
+}
+
+#[test]
 fn the_numbers_of_error_kinds_are_fixed_and_without_gap() {
     for (index, kind) in ErrorKind::ALL.iter().enumerate() {
         assert_eq!(*kind as i32, index as i32 + 1, "{kind}");
