@@ -1,4 +1,4 @@
-//! Parses the flags `--every` and `--due` of `gocore-etcd once`.
+//! Parses the flags `--every` and `--due` of `gocore-etcd once`, and the first also for `schedule`.
 
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
