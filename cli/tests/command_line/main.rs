@@ -12,6 +12,7 @@ mod locks;
 mod reading;
 mod recipes;
 mod register;
+mod schedule;
 mod shell;
 mod signals;
 mod takeover;

@@ -13,12 +13,7 @@ use tokio::task::JoinHandle;
 use tokio::time::timeout;
 
 use crate::fixtures::{WAIT_TIMEOUT, client_of};
-
-/// A period that does not end during a test.
-const LONG: Duration = Duration::from_secs(1_500_000_000);
-const SHORT: Duration = Duration::from_millis(300);
-/// For how long a test checks that nothing starts.
-const QUIET_TIME: Duration = Duration::from_millis(500);
+use crate::job_host::{LONG, QUIET_TIME, SHORT, every};
 
 /// The due time and the attempt of a run that has started.
 type Start = (SystemTime, u32);
@@ -29,10 +24,6 @@ enum Work {
     Fails,
     Panics,
     NeverEnds,
-}
-
-fn every(period: Duration) -> JobSchedule {
-    JobSchedule::every(period).expect("a period")
 }
 
 /// Runs the job "job" in a task.
@@ -133,6 +124,18 @@ async fn a_failure_is_logged_and_recorded_and_the_metric_has_the_last_success() 
     let _host = host(&client, every(SHORT), Work::Succeeds, &sender);
     let time = eventually(WAIT_TIMEOUT, "a success", async || last_success(&client).filter(|time| *time > 0)).await;
     assert!((began..=UNIX_EPOCH.elapsed().expect("after 1970").as_secs()).contains(&time));
+}
+
+#[tokio::test]
+async fn the_reason_of_a_failure_has_its_causes() {
+    let server = Server::plain().await;
+    let client = client_of(&server).await;
+    let work = |_| async { Err(anyhow::anyhow!("no disk").context("no report").into()) };
+    let failing = client.run_on_schedule("job", every(SHORT), work);
+    tokio::select! {
+        ended = failing => panic!("{ended:?}"),
+        job = until_state(&client, JobState::Failed) => assert_eq!(job.reason, "no report: no disk"),
+    }
 }
 
 #[tokio::test]

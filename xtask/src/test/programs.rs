@@ -24,10 +24,11 @@ const LONGEST: [&str; 7] = ["c_abi", "python", "client", "demo", "languages", "i
 const RUNS_ALONE: &str = "--test optimized";
 
 /// The ignored tests that run alone too: their program, and a part of their names.
-const TESTS_THAT_RUN_ALONE: [(&str, &str); 3] = [
+const TESTS_THAT_RUN_ALONE: [(&str, &str); 4] = [
     // These overload etcd on purpose, and cannot tell a busy machine from their own load.
     ("--test client", "under_overload"),
     ("--test command_line", "under_overload"),
+    ("--test lock", "under_overload"),
     // Free-threaded CPython yields the processor many times before it waits for a lock. Beside the other programs, one
     // such wait can take a second, and `close` waits only 2.5 s for running work.
     ("--test python", "without_the_gil"),
