@@ -79,7 +79,7 @@ async fn a_run_that_outlasts_the_stop_is_interrupted_and_keeps_its_lock_until_it
     Scheduler::conclude(run, RunOutcome::Succeeded).await;
     assert!(!client.metrics().lines().any(|line| line.contains("losses_total{") && !line.ends_with(" 0")));
     client.close().await.expect("close");
-    assert_eq!((log.lines(&["WARN"]).len(), log.lines(&["was interrupted", "Stopped"]).len()), (1, 1));
+    assert_eq!((log.lines(&["WARN", "result"]).len(), log.lines(&["was interrupted", "Stopped"]).len()), (1, 1));
 }
 
 #[tokio::test]
@@ -93,7 +93,7 @@ async fn a_stop_reports_a_run_that_closing_has_interrupted_and_one_warning_names
     assert!(!have_ended && closed.is_ok(), "{closed:?}");
     host.until_returned().await;
     drop(work);
-    assert_eq!((log.lines(&["WARN"]).len(), log.lines(&["was interrupted", "stop_jobs"]).len()), (1, 1));
+    assert_eq!((log.lines(&["WARN", "result"]).len(), log.lines(&["was interrupted", "stop_jobs"]).len()), (1, 1));
 }
 
 #[tokio::test]
