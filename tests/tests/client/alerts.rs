@@ -176,6 +176,16 @@ async fn each_alert_fires_under_its_fault_and_clears_after_it() {
     until_firing("GocoreEtcdOwnershipLost").await;
     until_clear().await;
 
+    // This job was scheduled long ago, and has never run.
+    let paused = json!({"schedule": {"every_ms": 1000}, "since_ms": 1, "paused_ms": 1});
+    other.kv().put("/go-core/.gocore/schedules/idle", paused.to_string()).await.expect("put");
+    let schedule = JobSchedule::every(Duration::from_secs(1)).expect("a period");
+    tokio::select! {
+        ended = client.run_on_schedule("idle", schedule, |_| async { Ok(()) }) => panic!("{ended:?}"),
+        () = until_firing("GocoreEtcdJobOverdue") => {}
+    }
+    until_clear().await;
+
     let (host, fails) = (client.clone(), Arc::new(AtomicBool::new(true)));
     let job_fails = fails.clone();
     let _job = tokio::spawn(async move {

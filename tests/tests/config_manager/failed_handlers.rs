@@ -71,6 +71,16 @@ async fn a_report_waits_for_a_handler_that_awaits() {
 }
 
 #[tokio::test]
+async fn the_failure_of_a_handler_has_its_causes() {
+    let directory = Directory::with("{}");
+    let manager = manager(settings("a", 80)).path(directory.path());
+    manager.on_change_async(|_, _| async { Err(anyhow::anyhow!("no route").context("cannot connect").into()) });
+    manager.set("host", "down").await.expect("set");
+    let error = eventually(WAIT_TIMEOUT, "a failure", async || manager.last_error()).await;
+    assert!(error.to_string().contains("cannot connect: no route"), "{error}");
+}
+
+#[tokio::test]
 async fn a_handler_that_awaits_ends_with_its_manager() {
     let directory = Directory::with("{}");
     for resets in [false, true] {
