@@ -2,8 +2,8 @@
 
 use std::process::Stdio;
 
-use gocore_etcd_core::Document;
 use gocore_etcd_core::etcd_client::{AlarmAction, AlarmOptions, AlarmType};
+use gocore_etcd_core::{Document, JobState};
 use gocore_etcd_tests::cargo::{build_files, cargo, remove_package_env};
 use gocore_etcd_tests::fixtures::{WAIT_TIMEOUT, client_of};
 use gocore_etcd_tests::skip::skips_long_test_outside_ci;
@@ -85,6 +85,26 @@ async fn instances_follow_their_settings_and_hand_over_the_work_at_sigterm() {
     not_listening.bind("127.0.0.1:0".parse().unwrap()).unwrap();
     store(not_listening.local_addr().unwrap(), "two").await;
     listed(0).await;
+}
+
+#[tokio::test]
+async fn its_job_finishes_at_sigterm() {
+    let (server, directory) = (Server::plain().await, tempfile::tempdir().expect("a directory"));
+    let client = client_of(&server).await;
+    let mut command = Command::new(env!("CARGO_BIN_EXE_axum_service"));
+    command.env("ETCDCTL_ENDPOINTS", server.endpoint()).env("LISTEN", "127.0.0.1:0").current_dir(directory.path());
+    command.env("BILLING_DATABASE", server.address().to_string()).env("BILLING_API_KEY", "one");
+    let mut service = command.stdout(Stdio::piped()).kill_on_drop(true).spawn().expect("it runs");
+    eventually(WAIT_TIMEOUT, "the job has a host", async || client.request_run("reminders").await.ok()).await;
+    let mut lines = BufReader::new(service.stdout.take().expect("piped")).lines();
+    let mut line = String::new();
+    while !line.contains("reminders") {
+        line = timeout(WAIT_TIMEOUT, lines.next_line()).await.expect("it prints").expect("UTF-8").expect("it runs");
+    }
+    // SAFETY: plain system call; the process is our child and not yet waited for.
+    assert_eq!(unsafe { libc::kill(service.id().expect("it runs").try_into().expect("a pid"), libc::SIGTERM) }, 0);
+    assert!(timeout(WAIT_TIMEOUT, service.wait()).await.expect("it exits").expect("it ran").success());
+    assert_eq!(client.jobs().await.expect("jobs")[0].state, JobState::Succeeded);
 }
 
 #[tokio::test]
