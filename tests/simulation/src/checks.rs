@@ -8,5 +8,6 @@ pub mod logins;
 pub mod periods;
 pub mod staleness;
 pub mod starts;
+pub mod steered_starts;
 pub mod stranded;
 pub mod timeouts;

@@ -45,6 +45,7 @@ mod services;
 mod shared;
 mod spread;
 mod status;
+mod steering;
 mod succession;
 mod transient;
 mod watch;
@@ -66,6 +67,7 @@ pub const ALL: &[Scenario] = &[
     Scenario { name: "shared", run: |options, settings| run(options, settings, shared::run) },
     Scenario { name: "job", run: |options, settings| run(options, settings, job::run) },
     Scenario { name: "schedule", run: |options, settings| run(options, settings, schedule::run) },
+    Scenario { name: "steering", run: |options, settings| run(options, settings, steering::run) },
     Scenario { name: "healthy", run: |options, settings| run(options, settings, healthy::run) },
     Scenario {
         name: "progress",

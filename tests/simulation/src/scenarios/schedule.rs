@@ -55,7 +55,9 @@ pub(super) async fn run(world: World) {
     }
     hosts.join_all().await;
     let last = world.client("last").await;
-    last.kv().delete(Range::prefix(last.key([".gocore", "jobs"]))).await.expect("etcd is healthy");
+    for keys in ["jobs", "schedules"] {
+        last.kv().delete(Range::prefix(last.key([".gocore", keys]))).await.expect("etcd is healthy");
+    }
     last.close().await.expect("etcd is healthy");
     leftovers::assert_none_after_ttl(&world).await;
 }
