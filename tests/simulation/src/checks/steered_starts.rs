@@ -1,5 +1,5 @@
-//! The work of a job never starts beside other work whose key is still in etcd, even if that was told to stop. It starts
-//! beyond its attempts, or in spite of a pause, at most once for each request.
+//! The work of a job never starts beside other work whose key is still in etcd, even if that was told to stop. It
+//! starts beyond its attempts, or in spite of a pause, at most once for each request.
 
 use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex, Weak};
