@@ -9,6 +9,7 @@ import logging
 import os
 import sys
 import threading
+import time
 from functools import partial
 from pathlib import Path
 
@@ -52,6 +53,13 @@ def elected(client):
     return candidacy
 
 
+def schedule_job(client):
+    """Make the client a host of the job "a", which is never due during a test."""
+    threading.Thread(target=client.run_on_schedule("a", every=1_500_000_000)(lambda _: None), daemon=True).start()
+    while not any(job.schedule and job.hosts for job in client.job_status()):
+        time.sleep(0.05)
+
+
 def prepare(api, client, call, timeout):
     """Create what a call needs while etcd is healthy. Return the function that makes it."""
     class_name, name = call.split(".")
@@ -79,6 +87,10 @@ def prepare(api, client, call, timeout):
     }[class_name]()
     if name == "resume":
         target.pause()
+    if name in {"request_run", "run_job", "pause_job", "resume_job", "reset_job"}:
+        schedule_job(client)
+    if name == "resume_job":
+        client.pause_job("a")
     held = client.lease(TTL) if name == "close" else None
     values = {
         **dict.fromkeys(["name", "identity", "path", "key"], "a"),

@@ -3,6 +3,7 @@
 import functools
 import logging
 import queue
+import sys
 import threading
 from concurrent.futures import ThreadPoolExecutor
 from datetime import UTC, datetime
@@ -149,13 +150,14 @@ def test_a_result_that_the_work_has_recorded_stays(client, start, until_state):
     assert until_state("failed").reason == "no disk"
 
 
-def test_an_exit_in_the_work_ends_the_call_and_interrupts_the_run(client, start, until_state):
+def test_an_exit_in_the_work_ends_the_call_and_interrupts_the_run(client, start, until_state, caplog):
     @client.run_on_schedule("report", every=LONG)
     def report(_):
         raise SystemExit(0)
 
     assert isinstance(start(report).exception(WAIT_TIMEOUT), SystemExit)
     until_state("interrupted")
+    assert "sys.exit has ended the schedule" in caplog.text
 
 
 @pytest.fixture(params=[Client, aio.Client])
@@ -176,6 +178,7 @@ def either_client(request, endpoint):
         ({"every": 1, "time_zone": "Europe/Berlin"}, "time_zone: needs cron"),
         ({"every": 1, "attempts": 0}, "attempts: "),
         ({"every": 1, "ttl": -1}, "ttl: "),
+        ({"every": 1, "time_limit": 0}, "time_limit: "),
         ({"cron": "0 24 * * *"}, "wrong hour"),
         ({"cron": "@daily", "time_zone": "Europe/Berlim"}, "Europe/Berlim"),
     ],
@@ -196,11 +199,19 @@ def test_work_of_the_wrong_kind_is_refused_at_the_decorator(either_client):
         pass
 
     decorate = either_client.run_on_schedule("report", cron="@daily")
-    right, wrong = (plain, coroutine) if isinstance(either_client, Client) else (coroutine, plain)
-    for work, message in [(wrong, "async def"), (generator, "yield"), (functools.partial(right, 1), "its run")]:
+    refused = [(generator, "yield"), (functools.partial(plain, 1), "its run")]
+    if isinstance(either_client, Client):
+        refused.append((coroutine, "async def"))
+    for work, message in refused:
         with pytest.raises(TypeError, match=message):
             decorate(work)
-    assert callable(decorate(functools.wraps(right)(lambda run: right(run))))  # noqa: PLW0108
+    assert callable(decorate(functools.wraps(plain)(lambda run: plain(run))))  # noqa: PLW0108
+
+
+def test_an_annotation_may_name_what_only_a_type_checker_imports(either_client):
+    names, annotation = {}, "Run" if sys.version_info >= (3, 14) else "'Run'"
+    exec(f"def report(run: {annotation}): ...", names)  # noqa: S102
+    assert callable(either_client.run_on_schedule("report", cron="@daily")(names["report"]))
 
 
 def test_wrong_arguments_are_refused_before_the_first_due_time(client):
@@ -216,8 +227,8 @@ def test_a_failure_that_the_work_records_itself_is_logged(client, start, until, 
     assert [record.levelno for record in caplog.records if "disk full" in record.getMessage()] == [logging.ERROR]
 
 
-def test_a_run_that_was_interrupted_before_the_start_gives_the_metric_0(client, other_client, start, until):
-    other_client.once("report", every=LONG)
-    until(lambda: not other_client.contenders("report"))
-    start(client.run_on_schedule("report", every=LONG)(lambda _: None))
-    until(lambda: '/jobs/report"} 0' in client.metrics())
+def test_a_run_that_was_interrupted_before_the_start_gives_the_metric_0(client, endpoint, start, until):
+    with Client(endpoint, prefix=client.prefix) as earlier:
+        _run = earlier.once("import", every=LONG)
+    start(client.run_on_schedule("import", every=LONG)(lambda _: None))
+    until(lambda: '/jobs/import"} 0' in client.metrics())

@@ -7,7 +7,7 @@ import asyncio
 
 from pydantic import BaseModel
 
-from gocore_etcd import Client, Run, Subscription, _native, aio, config
+from gocore_etcd import Client, Run, Scheduler, Subscription, _native, aio, config
 from gocore_etcd._internal.waiting.call import Call, unchanged_result
 
 
@@ -30,6 +30,25 @@ def guard_with_a_run(client: Client, run: Run) -> None:
 
 async def guard_with_an_async_run(client: aio.Client, run: aio.Run) -> None:
     await client.kv.txn(guard=run)
+
+
+async def jobs_of_both_kinds(jobs: Scheduler, client: aio.Client) -> None:
+    @jobs.job("plain", 60)
+    def plain(run: Run) -> int:
+        return run.client.kv.put("k", "")
+
+    @jobs.job("coroutine", 60)
+    async def coroutine(run: aio.Run) -> int:
+        return await run.client.kv.put("k", "")
+
+    @jobs.job("wrong", 60)  # type: ignore[type-var]
+    def plain_with_the_run_of_asyncio(_run: aio.Run) -> None: ...
+
+    async with jobs.running(client):
+        await client.run_on_schedule("plain", 60)(plain)()
+        await client.run_on_schedule("coroutine", 60)(coroutine)()
+    with jobs.running(client):  # type: ignore[attr-defined]
+        pass
 
 
 def renew_that_lists_leases(client: _native.Client) -> Call[float]:

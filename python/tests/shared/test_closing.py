@@ -2,15 +2,13 @@
 
 import asyncio
 import contextlib
-import contextvars
 import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
-from functools import partial
 
 import pytest
 
-from gocore_etcd import Client, ClosedError, DeadlineExceededError, Descriptor
+from gocore_etcd import ClosedError, DeadlineExceededError, Descriptor
 
 ABANDONED = "whose work still runs"
 SHORT_WAIT = 0.2
@@ -149,124 +147,55 @@ def swallow(call, *args):
         call(*args)
 
 
-def in_empty_context(pool, *call):
-    """Make a call on the pool without the caller's context, which a new thread of free-threaded Python inherits."""
-    return pool.submit(contextvars.Context().run, *call).result()
+def then_finish(step):
+    return lambda client, run, pool: (step(client, run, pool), run.finish())
 
 
-def connect_like(client):
-    return Client([each["address"] for each in client.status()["endpoints"]], prefix=client.prefix + "-other")
-
-
-def swallow_in_another_job(client):
-    with connect_like(client) as other, other.once("other", due=1e9):
-        swallow(client.kv.get, "k")
-
-
-def swallow_of_another_client(client):
-    other = connect_like(client)
-    other.close()
-    swallow(other.kv.get, "k")
+def wait_for_handler(_client, run, _pool):
+    told = threading.Event()
+    run.on_lost(told.set)
+    assert told.wait(60)
 
 
 LAST_STEPS = {
-    "nothing": ("succeeded", lambda _client, run, _pool: repr(run)),
-    "finish": ("succeeded", lambda _client, run, _pool: run.finish()),
-    "raises": ("failed", lambda *_: 1 / 0),
-    "is_held": ("interrupted", lambda _client, run, _pool: run.is_held()),
-    "wait_lost": ("interrupted", lambda _client, run, _pool: run.wait_lost()),
-    "remaining": ("interrupted", lambda _client, run, _pool: run.remaining()),
-    "catches Closed": ("interrupted", lambda client, *_: swallow(client.kv.get, "k")),
-    "is_held in a helper": ("interrupted", lambda _client, run, pool: pool.submit(run.is_held).result()),
-    "put in a helper": ("interrupted", lambda _client, run, pool: pool.submit(swallow, run.put, "k", "v").result()),
-    "a helper catches Closed": (
-        "interrupted",
-        lambda client, _run, pool: pool.submit(swallow, client.kv.get, "k").result(),
-    ),
-    "a helper catches Closed before a request": (
-        "interrupted",
-        lambda client, _run, pool: pool.submit(swallow, client.kv.watch, "k").result(),
-    ),
-    "a helper with a job of its own catches Closed": (
-        "succeeded",
-        lambda client, _run, pool: in_empty_context(pool, swallow_in_another_job, client),
-    ),
-    "a helper catches Closed of another client": (
-        "succeeded",
-        lambda client, _run, pool: in_empty_context(pool, swallow_of_another_client, client),
-    ),
-    "Closed of a helper": ("interrupted", lambda client, _run, pool: pool.submit(client.kv.get, "k").result()),
+    "nothing": ("interrupted", lambda *_: None),
+    "raises": ("interrupted", lambda *_: 1 / 0),
+    "finish": ("succeeded", then_finish(lambda _client, run, _pool: repr(run))),
+    "fail": ("failed", lambda _client, run, _pool: run.fail("no disk")),
+    "catches Closed": ("succeeded", then_finish(lambda client, *_: swallow(client.kv.get, "k"))),
+    "is_held": ("interrupted", then_finish(lambda _client, run, _pool: run.is_held())),
+    "is_held in a helper": ("interrupted", then_finish(lambda _client, run, pool: pool.submit(run.is_held).result())),
+    "wait_lost": ("interrupted", then_finish(lambda _client, run, _pool: run.wait_lost())),
+    "remaining": ("interrupted", then_finish(lambda _client, run, _pool: run.remaining())),
+    "loss_reason": ("interrupted", then_finish(lambda _client, run, _pool: run.loss_reason)),
+    "on_lost": ("interrupted", then_finish(wait_for_handler)),
+    "put": ("interrupted", then_finish(lambda _client, run, _pool: swallow(run.put, "k", "v"))),
 }
 
 
 @pytest.mark.parametrize("step", LAST_STEPS)
-def test_a_job_that_ends_during_the_wait_has_its_result_unless_it_saw_the_close(client, other_client, pool, step):
+def test_only_an_explicit_result_counts_and_not_after_the_run_has_reported_the_stop(client, other_client, pool, step):
     state, last_step = LAST_STEPS[step]
     unrelated = client.lock("unrelated")
     with working(in_block(client.once("k", due=1e9)), lambda run: last_step(client, run, pool)) as (_, outcome):
         closing = pool.submit(client.close)
         assert unrelated.wait_lost(timeout=60)
-        swallow(client.kv.get, "what the main thread sees does not count")
     closing.result()
     assert other_client.jobs()[0].state == state
-    assert (outcome.exception() is None) == (state == "succeeded")
+    assert (outcome.exception() is None) == (state != "interrupted")
 
 
-def test_a_closed_error_in_a_pool_interrupts_a_job_that_has_not_started_its_thread(client, other_client, pool):
+def test_one_warning_names_a_run_that_closing_interrupts(client, pool, caplog, until):
     unrelated = client.lock("unrelated")
-    with ThreadPoolExecutor(1) as shared:
-
-        def first_job(work):
-            with client.once("first", due=1e9) as run:
-                shared.submit(lambda: None).result()  # starts the thread, which may inherit this context
-                work(run)
-
-        second_job = in_block(client.once("second", due=1e9))
-        with working(first_job), working(second_job, lambda _: shared.submit(swallow, client.kv.get, "k").result()):
-            closing = pool.submit(client.close)
-            assert unrelated.wait_lost(timeout=60)
-    closing.result()
-    assert [job.state for job in other_client.jobs()] == ["interrupted", "interrupted"]
-
-
-def test_the_closed_errors_that_the_library_handles_itself_interrupt_no_job(client, other_client, pool, until):
-    unrelated, candidacy = client.lock("unrelated"), client.candidacy("candidacy", "me")
-    subscription = client.kv.watch("k", lambda _: None)
-    states = pool.submit(list, candidacy)
-    with working(in_block(client.once("k", due=1e9))):
-        with working(lambda work: client.run_as_leader("leader", "me")(work)()):
-            closing = pool.submit(client.close)
-            assert unrelated.wait_lost(timeout=60)
-        states.result()
-        until(lambda: subscription._cancelled)
-    closing.result()
-    assert other_client.jobs()[0].state == "succeeded"
-
-
-# The state of the job, and a function that prepares what another thread calls while the client closes.
-BYSTANDERS = {
-    "watch": ("succeeded", lambda client: partial(list, client.kv.watch("k"))),
-    "observe": ("succeeded", lambda client: partial(list, client.observe("taken"))),
-    "campaign": ("succeeded", lambda client: partial(client.campaign, "taken", "me")),
-    "campaign once": ("succeeded", lambda client: partial(client.campaign, "taken", "me", timeout=0)),
-    "run_as_leader": ("succeeded", lambda client: client.run_as_leader("taken", "me")(lambda _: None)),
-    "resign": ("succeeded", lambda client: client.campaign("free", "me").resign),
-    "unlock": ("interrupted", lambda client: client.lock("free").unlock),
-    "once": ("interrupted", lambda client: partial(client.once, "other", due=1e9)),
-}
-
-
-@pytest.mark.parametrize("call", BYSTANDERS)
-def test_a_thread_that_only_watches_or_campaigns_interrupts_no_job(client, other_client, pool, call):
-    state, prepare = BYSTANDERS[call]
-    unrelated, bystander = client.lock("unrelated"), prepare(client)
-    with other_client.campaign("taken", "other"), working(in_block(client.once("k", due=1e9))):
+    with working(in_block(client.once("merge", due=1e9))):
         closing = pool.submit(client.close)
         assert unrelated.wait_lost(timeout=60)
-        with pytest.raises(ClosedError):
-            in_empty_context(pool, bystander)
     closing.result()
-    assert [job.state for job in other_client.jobs()] == [state]
+    until(lambda: caplog.messages)
+    time.sleep(SHORT_WAIT)
+    (warning,) = caplog.messages
+    assert "merge" in warning
+    assert "stop_jobs" in warning
 
 
 NOT_AWAITED = {
@@ -341,9 +270,9 @@ def test_a_job_that_on_lost_stops_is_no_success_and_frees_its_locks(client, othe
     assert not other_client.contenders("outer") + other_client.contenders("inner")
 
 
-def test_the_handler_of_an_unrelated_lock_interrupts_no_job(client, other_client, pool):
-    told = threading.Event()
-    with working(in_block(client.lock("other"))) as (lock, _), working(in_block(client.once("k", due=1e9))):
+def test_the_handler_of_another_lock_does_not_keep_finish_from_counting(client, other_client, pool):
+    told, run = threading.Event(), client.once("k", due=1e9)
+    with working(in_block(client.lock("other"))) as (lock, _), working(in_block(run), lambda _: run.finish()):
         lock.on_lost(told.set)
         closing = pool.submit(client.close)
         assert told.wait(60)
@@ -392,7 +321,22 @@ def test_closing_waits_for_the_block_of_another_task(run_with_aio_client, other_
         await closing
 
     run_with_aio_client(scenario)
-    assert [job.state for job in other_client.jobs()] == (["succeeded"] if kind == "job" else [])
+    assert [job.state for job in other_client.jobs()] == (["interrupted"] if kind == "job" else [])
+
+
+@pytest.mark.parametrize(("looks", "state"), [(False, "succeeded"), (True, "interrupted")])
+def test_a_task_can_finish_its_run_while_closing_waits(run_with_aio_client, other_client, looks, state):
+    async def scenario(client):
+        unrelated = await client.lock("unrelated")
+        with contextlib.suppress(ClosedError):
+            async with await client.once("k", due=1e9) as run:
+                closing = asyncio.create_task(client.close())
+                await (run if looks else unrelated).wait_lost()
+                await run.finish()
+        await closing
+
+    run_with_aio_client(scenario)
+    assert other_client.jobs()[0].state == state
 
 
 async def start_leader(client, clean_up):
