@@ -11,7 +11,7 @@ import pytest
 
 from gocore_etcd import Client, CompactedError, Descriptor, EtcdError, LossReason, Range, RegistrationState, aio
 from gocore_etcd.testing import Etcd
-from support.helpers import doc_code_block, enable_auth
+from support.helpers import doc_code_blocks, enable_auth
 
 PYTEST_FLAGS = ["-p", "no:cacheprovider", "-p", "no:xdist", "-q"]
 
@@ -39,7 +39,7 @@ def run_pytest(tmp_path):
 
 def test_each_test_starts_without_keys_and_without_the_failures_of_the_one_before(run_pytest):
     code, output = run_pytest(
-        doc_code_block("testing.md", "Python with pytest")
+        "".join(doc_code_blocks("testing.md", "Python with pytest")[:2])
         + """
 import pytest
 from gocore_etcd import EtcdError, Range

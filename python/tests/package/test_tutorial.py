@@ -66,7 +66,7 @@ def start_ending_program(etcd, tmp_path):
         program.communicate()
 
 
-@pytest.mark.parametrize(("text", "key"), [("threading", "report"), ("asyncio", "swept")])
+@pytest.mark.parametrize(("text", "key"), [("Scheduler", "report"), ("asyncio", "swept")])
 def test_sigterm_ends_the_work_and_leaves_nothing(start_ending_program, etcd_client, text, key):
     program = start_ending_program(text)
     etcd_client.kv.wait_for(etcd_client.key(key), timeout=60)
@@ -77,10 +77,10 @@ def test_sigterm_ends_the_work_and_leaves_nothing(start_ending_program, etcd_cli
 
 
 @pytest.mark.parametrize("has_started", [False, True])
-def test_sigterm_ends_the_program_with_threads_in_an_outage(start_ending_program, etcd, etcd_client, has_started):
+def test_sigterm_ends_the_blocking_program_in_an_outage(start_ending_program, etcd, etcd_client, has_started):
     if not has_started:
         etcd.stop()
-    program = start_ending_program("threading")
+    program = start_ending_program("Scheduler")
     if has_started:
         etcd_client.kv.wait_for(etcd_client.key("report"), timeout=60)
         etcd.stop()
