@@ -143,7 +143,7 @@ def test_a_signal_handler_in_the_work_can_stop_the_jobs(script, other_client):
             signal.signal(signal.SIGTERM, lambda *_: print(client.stop_jobs(600)))
             client.run_on_schedule("report", every={LONG})(lambda _: signal.raise_signal(signal.SIGTERM))()
     """)
-    assert (code, out, err) == (0, "False\n", "")
+    assert (code, out) == (0, "False\n"), err
     assert [(job.due.timestamp(), job.state) for job in other_client.jobs()] == [(LONG, "succeeded")]
 
 

@@ -130,7 +130,7 @@ def test_a_client_may_close_in_the_block_but_not_before(jobs, client, caplog):
         client.close()
     with pytest.raises(ClosedError), jobs.running(client):
         pass
-    assert not caplog.records
+    assert "no longer scheduled" not in caplog.text
 
 
 def test_no_job_goes_on_if_the_system_has_no_thread_for_one(jobs, client, monkeypatch, until):

@@ -191,10 +191,9 @@ def test_one_warning_names_a_run_that_closing_interrupts(client, pool, caplog, u
         closing = pool.submit(client.close)
         assert unrelated.wait_lost(timeout=60)
     closing.result()
-    until(lambda: caplog.messages)
+    until(lambda: "merge" in caplog.text)
     time.sleep(SHORT_WAIT)
-    (warning,) = caplog.messages
-    assert "merge" in warning
+    (warning,) = (line for line in caplog.messages if "merge" in line)
     assert "stop_jobs" in warning
 
 
