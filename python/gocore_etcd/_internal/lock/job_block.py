@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import logging
 import time
+from collections.abc import Callable
 from contextlib import contextmanager, suppress
 from functools import partial
 from typing import TYPE_CHECKING, Any, Final, NoReturn, TypeAlias
@@ -17,13 +18,14 @@ from gocore_etcd._internal.waiting.call import run_sync
 
 if TYPE_CHECKING:
     import threading
-    from collections.abc import Callable, Iterator
+    from collections.abc import Iterator
 
     from gocore_etcd import _native
     from gocore_etcd._internal.client.base import ClientBase
     from gocore_etcd._internal.lock.job import RunBase
 
-Work: TypeAlias = "Callable[[Any], Any]"
+JobWork: TypeAlias = Callable[[Any], Any]
+"""A plain function of a blocking run, or a coroutine function of an asyncio run."""
 
 CLEANUP_TIME: Final = 2.5
 """How long the end of a block waits for work that it has interrupted, in seconds. ``close`` waits as long."""
@@ -33,10 +35,10 @@ class DeclaredJobs:
     """The jobs of a ``Scheduler``, and the blocks that run them now."""
 
     def __init__(self) -> None:
-        self.by_name: dict[str, tuple[ScheduledJob, Work]] = {}
+        self.by_name: dict[str, tuple[ScheduledJob, JobWork]] = {}
         self.blocks: set[BlockBase] = set()
 
-    def add(self, job: ScheduledJob, work: Work) -> None:
+    def add(self, job: ScheduledJob, work: JobWork) -> None:
         """Add a job. Raise if it would run twice, or not at all."""
         name = job.name.strip("/")  # as in its key
         if name in self.by_name:
@@ -59,7 +61,7 @@ class BlockBase:
         """Whether its jobs run in the parent of this forked process, which must not stop them."""
         return self._client._is_from_parent_process()  # noqa: SLF001
 
-    def _begin(self, start: Callable[[str, _native.Schedule, Work], None]) -> None:
+    def _begin(self, start: Callable[[str, _native.Schedule, JobWork], None]) -> None:
         """Make the client a host of each job, and call ``start`` for it. If that fails, no job goes on."""
         self._client._check_not_closed(OP)  # noqa: SLF001
         if self in self._jobs.blocks:
@@ -132,9 +134,9 @@ class Block(BlockBase):
     async def __aexit__(self, *_: object) -> None:
         """Do nothing. Python looks for this method before it calls the other."""
 
-    def _start(self, name: str, schedule: _native.Schedule, work: Work) -> None:
+    def _start(self, name: str, schedule: _native.Schedule, work: JobWork) -> None:
         self._threads.append(start_thread(name, partial(self._serve, name, schedule, work)))
 
-    def _serve(self, name: str, schedule: _native.Schedule, work: Work) -> None:
+    def _serve(self, name: str, schedule: _native.Schedule, work: JobWork) -> None:
         with logging_errors(name):
             serve_blocking(self._client, schedule, self._make_run, work, is_own_thread=True)

@@ -7,7 +7,7 @@ from contextlib import suppress
 from typing import TYPE_CHECKING, NoReturn
 
 from gocore_etcd._errors import ClosedError
-from gocore_etcd._internal.lock.job_block import CLEANUP_TIME, BlockBase, DeclaredJobs, Work, logging_errors
+from gocore_etcd._internal.lock.job_block import CLEANUP_TIME, BlockBase, DeclaredJobs, JobWork, logging_errors
 from gocore_etcd._internal.lock.schedule import stop
 from gocore_etcd._internal.process.forked_task import let_exit
 from gocore_etcd._internal.waiting.call_async import run_async
@@ -28,7 +28,7 @@ class AsyncBlock(BlockBase):
         jobs: DeclaredJobs,
         client: ClientBase,
         wait_ns: int,
-        serve: Callable[[_native.Schedule, Work], Awaitable[None]],
+        serve: Callable[[_native.Schedule, JobWork], Awaitable[None]],
     ) -> None:
         super().__init__(jobs, client, wait_ns)
         self._serve_job = serve
@@ -57,11 +57,11 @@ class AsyncBlock(BlockBase):
     def __exit__(self, *_: object) -> None:
         """Do nothing. Python looks for this method before it calls the other."""
 
-    def _start(self, name: str, schedule: _native.Schedule, work: Work) -> None:
+    def _start(self, name: str, schedule: _native.Schedule, work: JobWork) -> None:
         task = asyncio.create_task(self._serve(name, schedule, work), name=f"job {name}")
         self._tasks.add(task)
         task.add_done_callback(self._tasks.discard)
 
-    async def _serve(self, name: str, schedule: _native.Schedule, work: Work) -> None:
+    async def _serve(self, name: str, schedule: _native.Schedule, work: JobWork) -> None:
         with logging_errors(name):
             await self._serve_job(schedule, work)
