@@ -278,6 +278,27 @@ with Client(ENDPOINT, prefix=PREFIX) as client, jobs.running(client):
     assert (code, out.split(), err) == (0, ["succeeded"] * 2, "")
 
 
+def test_a_plain_job_finishes_although_an_exit_cancels_all_tasks(script, other_client):
+    code, _, err = script.run(f"""{PROGRAM}
+import asyncio, signal
+from gocore_etcd import aio
+
+@declare
+def report(run):
+    os.kill(os.getpid(), signal.SIGTERM)
+    run.wait_lost(timeout=0.5)
+
+async def main():
+    asyncio.get_running_loop().add_signal_handler(signal.SIGTERM, sys.exit)
+    async with aio.Client(ENDPOINT, prefix=PREFIX) as client, jobs.running(client, wait=600):
+        await client.request_run("report")
+        await asyncio.Event().wait()
+
+asyncio.run(main())
+""")
+    assert (code, states(other_client)) == (0, {"report": "succeeded"}), err
+
+
 def test_under_gevent_a_job_is_a_greenlet_that_can_start_a_process(script, require_package):
     require_package("gevent")
     code, out, err = script.run(

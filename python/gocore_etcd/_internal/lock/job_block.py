@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Any, Final, NoReturn, TypeAlias
 
 from gocore_etcd._errors import ClosedError, WrongContextError, invalid
 from gocore_etcd._internal.lock.job_work import refuse_async
-from gocore_etcd._internal.lock.schedule import OP, ScheduledJob, serve_blocking, start_thread, stop
+from gocore_etcd._internal.lock.schedule import OP, ScheduledJob, interrupt, serve_blocking, start_thread, stop
 from gocore_etcd._internal.process.log import emit
 from gocore_etcd._internal.waiting import dispatch
 from gocore_etcd._internal.waiting.call import run_sync
@@ -79,10 +79,9 @@ class BlockBase:
         """Interrupt whatever still runs, without waiting for it."""
         self._jobs.blocks.discard(self)
         schedules, self._schedules = self._schedules, []
-        if not self.is_from_parent_process():
-            stop(self._client, schedules, 0).start()  # it goes on in the background
-            for schedule in schedules:
-                schedule.leave()
+        interrupt(self._client, schedules)
+        for schedule in schedules:
+            schedule.leave()
 
 
 @contextmanager
