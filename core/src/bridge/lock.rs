@@ -4,7 +4,9 @@ use std::sync::Arc;
 
 use super::op::Timeout;
 use crate::base::error::Result;
+use crate::base::keyspace::check_name;
 use crate::base::time::MAX_UNIX_SECONDS;
+use crate::client::Client;
 use crate::lock::Lock;
 use crate::lock::job::Run;
 
@@ -25,6 +27,14 @@ pub fn end_run(
 /// Returns the lock that a run of a job holds, so that it can have a separate handle.
 pub fn lock_of_run(run: &Run) -> Arc<Lock> {
     run.shared_lock()
+}
+
+/// The key of the stored schedule of the job `name`.
+///
+/// # Errors
+/// InvalidArgument if that is no name of a job.
+pub fn schedule_key(client: &Client, op: &'static str, name: &str) -> Result<String> {
+    Ok(client.keyspace().schedule_key(check_name(op, "name", name)?))
 }
 
 /// Converts a timestamp of a job or of a contender (a holder of a lock, or a waiter for it) to milliseconds since 1970,
