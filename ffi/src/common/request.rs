@@ -22,10 +22,13 @@ pub(crate) fn async_call<T>(
     client: Arc<ClientShared>,
     work: Request<T>,
 ) -> Result<AsyncCall<ClientShared, Request<T>, NoConversion<T>>> {
-    if client.closing.is_cancelled() {
-        return Err(new_error(ErrorKind::Closed, op, "the client is closed"));
-    }
+    check_open(op, &client)?;
     Ok(AsyncCall::of_request(client, work))
+}
+
+/// Refuses a call once closing has begun.
+pub(crate) fn check_open(op: &'static str, client: &ClientShared) -> Result<()> {
+    if client.closing.is_cancelled() { Err(new_error(ErrorKind::Closed, op, "the client is closed")) } else { Ok(()) }
 }
 
 impl<O, T> AsyncCall<O, Request<T>, NoConversion<T, O>> {

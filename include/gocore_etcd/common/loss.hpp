@@ -18,6 +18,9 @@ enum class LossReason : int32_t {
     deleted = GOCORE_ETCD_LOSS_DELETED,
     /// The client was closed.
     closed = GOCORE_ETCD_LOSS_CLOSED,
+    /// The run of a job must stop: at its time limit, or because the wait of Client::stop_jobs has run out. Its key stays
+    /// in etcd until its work has ended.
+    stopped = GOCORE_ETCD_LOSS_STOPPED,
 };
 
 GOCORE_ETCD_END

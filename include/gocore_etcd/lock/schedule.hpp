@@ -25,6 +25,8 @@ struct JobSchedule {
     uint32_t attempts = 1;
     /// The TTL of a run's lock, as in LockOptions.
     Duration ttl = {};
+    /// How long a run may take. It has then failed, and its work is told to stop. Zero: no limit.
+    Duration time_limit = {};
 };
 
 namespace detail {
@@ -43,6 +45,7 @@ inline bool to_c(const JobSchedule &schedule, gocore_etcd_schedule &c_value, Err
     c_value.time_zone = schedule.time_zone.empty() ? nullptr : time_zone;
     c_value.attempts = schedule.attempts;
     c_value.ttl_ms = schedule.ttl.count();
+    c_value.time_limit_ms = capped(schedule.time_limit);
     return true;
 }
 

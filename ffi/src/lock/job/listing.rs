@@ -36,7 +36,7 @@ fn state_number(state: JobState) -> i32 {
     }
 }
 
-/// The last run of a job.
+/// A run of a job, as it is recorded.
 ///
 /// Ownership: borrowed from its listing. Threads: any number may read it at once.
 pub struct gocore_etcd_job {
@@ -46,7 +46,7 @@ pub struct gocore_etcd_job {
     value: Job,
 }
 
-/// Jobs, sorted by name.
+/// Runs of jobs.
 ///
 /// Ownership: freed with gocore_etcd_job_listing_free. Threads: any number may read it at once.
 pub struct gocore_etcd_job_listing(Vec<gocore_etcd_job>);
@@ -63,7 +63,7 @@ impl From<Vec<Job>> for gocore_etcd_job_listing {
     }
 }
 
-/// Lists the last run of each job. A record that cannot be read is left out, with a warning in the log.
+/// Lists the last run of each job, sorted by name. A record that cannot be read is left out, with a warning in the log.
 ///
 /// `timeout_ms`: 0 is the default. Each request takes at most the client's request timeout.
 ///
@@ -85,8 +85,8 @@ pub extern "C" fn gocore_etcd_jobs_list(
     })
 }
 
-/// Receives the result of gocore_etcd_jobs_list_async. With GOCORE_ETCD_STATUS_OK `err` is NULL. Otherwise `listing` is
-/// NULL. The callback owns both and must free them.
+/// Receives the result of gocore_etcd_jobs_list_async or gocore_etcd_job_request_run_and_wait_async. With
+/// GOCORE_ETCD_STATUS_OK `err` is NULL. Otherwise `listing` is NULL. The callback owns both and must free them.
 pub type gocore_etcd_jobs_callback = Option<
     extern "C" fn(
         user_data: *mut c_void,
