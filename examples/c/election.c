@@ -45,13 +45,10 @@ static int work(gocore_etcd_client *client, gocore_etcd_leadership *leadership)
     gocore_etcd_error *err;
 
     /* One second of work. If the leadership is lost meanwhile, stop: the next leader may begin at any moment. */
-    status = gocore_etcd_leadership_wait_lost(leadership, work_ms, /* cancel token */ NULL, &err);
-    if (status == GOCORE_ETCD_STATUS_OK) {
+    if (gocore_etcd_leadership_wait_stop(leadership, work_ms)) {
         puts("lost: stop here");
         return EXIT_FAILURE;
     }
-    if (status != GOCORE_ETCD_STATUS_DEADLINE_EXCEEDED)
-        return failed(err);
 
     if (gocore_etcd_client_key(client, parts, 2, &key, &err) != GOCORE_ETCD_STATUS_OK)
         return failed(err);

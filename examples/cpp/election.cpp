@@ -6,52 +6,25 @@
 // the second leads after the TTL has passed. Both show who leads.
 #include <gocore_etcd.hpp>
 
-#include <condition_variable>
 #include <cstdio>
 #include <future>
-#include <mutex>
 
 namespace etcd = gocore::etcd;
 
-/// The work. It takes one second, or less if it is asked to stop.
-class Report {
-public:
-    explicit Report(std::string key) : key_(std::move(key)) {}
-
-    etcd::Run write(const etcd::Leadership &leadership)
-    {
-        std::printf("leading with fencing token %lld\n", static_cast<long long>(leadership.token()));
-        {
-            std::unique_lock<std::mutex> held(mutex_);
-            const auto should_stop = [&] { return stopped_token_ >= leadership.token(); };
-            if (changed_.wait_for(held, std::chrono::seconds(1), should_stop)) {
-                std::puts("asked to stop");
-                return etcd::Run::again; // run_as_leader campaigns again
-            }
-        }
-        // etcd refuses this write if another client leads by the time it arrives. Then this throws, and
-        // run_as_leader campaigns again.
-        const auto revision = leadership.put(key_, "all is well");
-        std::printf("the report was written at revision %lld\n", static_cast<long long>(revision));
-        written_.set_value();
-        return etcd::Run::done;
+/// The work. It takes one second, or less if it must stop.
+static etcd::Run write_report(const etcd::Leadership &leadership, const std::string &key)
+{
+    std::printf("leading with fencing token %lld\n", static_cast<long long>(leadership.token()));
+    if (leadership.wait_stop(std::chrono::seconds(1))) {
+        std::puts("asked to stop");
+        return etcd::Run::again; // run_as_leader campaigns again
     }
-    /// Asks the work that runs under the leadership with this fencing token to stop.
-    void stop(int64_t token)
-    {
-        const std::lock_guard<std::mutex> held(mutex_);
-        stopped_token_ = token;
-        changed_.notify_all();
-    }
-    void wait() { written_.get_future().wait(); }
-
-private:
-    std::string key_;
-    std::mutex mutex_;
-    std::condition_variable changed_;
-    int64_t stopped_token_ = 0;
-    std::promise<void> written_;
-};
+    // etcd refuses this write if another client leads by the time it arrives. Then this throws, and run_as_leader
+    // campaigns again.
+    const auto revision = leadership.put(key, "all is well");
+    std::printf("the report was written at revision %lld\n", static_cast<long long>(revision));
+    return etcd::Run::done;
+}
 
 static void run(etcd::Client &client)
 {
@@ -66,11 +39,14 @@ static void run(etcd::Client &client)
     });
     etcd::ElectionOptions options;
     options.ttl = std::chrono::seconds(10);
-    Report report(client.key({"reports", "last"}));
-    const auto running = client.run_as_leader(
-        "reporter", "an example", options, [&](const etcd::Leadership &leadership) { return report.write(leadership); },
-        [&](int64_t token) { report.stop(token); });
-    report.wait();
+    std::promise<void> written;
+    const auto running = client.run_as_leader("reporter", "an example", options, [&](const etcd::Leadership &leadership) {
+        const auto next = write_report(leadership, client.key({"reports", "last"}));
+        if (next == etcd::Run::done)
+            written.set_value();
+        return next;
+    });
+    written.get_future().wait();
     // Both subscriptions end here, first that of the work. Each destructor waits for its handler.
 }
 

@@ -5,14 +5,16 @@ use std::process::Command;
 use std::time::Duration;
 
 use etcd_client::{AlarmAction, AlarmType};
+use gocore_etcd_core::JobState;
+use gocore_etcd_tests::fixtures::client_of;
 use gocore_etcd_tests::needs;
 use gocore_etcd_tests::skip::skips_long_test_outside_ci;
-use gocore_etcd_tests::{Agent, Server, debian, eventually, skip_or_fail_in_ci};
+use gocore_etcd_tests::{Agent, Server, debian, eventually, repeat_if_stalled, skip_or_fail_in_ci};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 
 use crate::clang::Clang;
-use crate::examples::line;
+use crate::examples::{line, request_run};
 use crate::fixtures::{compile_with, root, run};
 
 const WAIT_TIMEOUT: Duration = Duration::from_secs(60);
@@ -101,12 +103,28 @@ async fn value(server: &Server, key: &str) -> Option<String> {
     found.kvs().first().map(|entry| entry.value_str().expect("text").to_owned())
 }
 
+async fn assert_finishes_its_job_at_sigterm(program: &Path) {
+    repeat_if_stalled(async |stalls| {
+        let (server, directory) = (Server::plain().await, tempfile::tempdir().expect("a directory"));
+        let client = client_of(&server).await;
+        let mut service = Service::start(program, &server, directory.path()).await;
+        request_run(&client, "reminders").await;
+        client.kv().wait_for("/go-core/invoices/reminded/0", WAIT_TIMEOUT).await.expect("the run begins");
+        stalls.watch(&server);
+        service.process.terminate();
+        assert!(service.process.wait(WAIT_TIMEOUT).await.success());
+        assert_eq!(client.jobs().await.expect("listed")[0].state, JobState::Succeeded);
+    })
+    .await;
+}
+
 #[tokio::test]
 async fn the_service_reloads_outlasts_an_outage_and_hands_over_at_sigterm() {
     needs!(Cplusplus);
     let Some(programs) = compile_with_asio("examples/cpp/service.cpp", "-std=c++17") else { return };
     // If there is a build of clang, it is the second instance.
     let (program, other_program) = (&programs[0], programs.last().expect("one"));
+    assert_finishes_its_job_at_sigterm(program).await;
     let mut server = Server::plain().await;
     let directory = tempfile::tempdir().expect("a directory");
     let mut first = Service::start(program, &server, directory.path()).await;

@@ -6,7 +6,9 @@ use std::process::Command;
 use std::time::{Duration, Instant};
 
 use etcd_client::{AlarmAction, AlarmType};
-use gocore_etcd_tests::{Agent, Proxy, Server, skip_or_fail_in_ci};
+use gocore_etcd_core::{Client, JobState};
+use gocore_etcd_tests::fixtures::client_of;
+use gocore_etcd_tests::{Agent, Proxy, Server, eventually, needs, skip_or_fail_in_ci};
 
 use crate::clang::Clang;
 use crate::fixtures::{compile, compile_with, has_cplusplus, root, run};
@@ -76,6 +78,36 @@ async fn the_first_program_and_the_event_loop_do_their_writes_and_fail_if_etcd_r
         assert_eq!(output.status.code(), Some(1), "{output:?}");
         assert!(String::from_utf8_lossy(&output.stderr).contains("resource exhausted"), "{output:?}");
     }
+}
+
+/// Requests a run of the job, once a program schedules it.
+pub(crate) async fn request_run(client: &Client, job: &str) {
+    eventually(WAIT_TIMEOUT, "a host schedules the job", async || client.request_run(job).await.ok()).await;
+}
+
+#[tokio::test]
+async fn the_examples_of_a_schedule_finish_their_run_at_sigterm() {
+    for (example, compiled) in examples("schedule") {
+        let server = Server::plain().await;
+        let client = client_of(&server).await;
+        let mut program = start(compiled, &server);
+        request_run(&client, "report").await;
+        assert_eq!(line(&mut program).await.as_deref(), Some("part 1 of 3"), "{example}");
+        program.terminate();
+        for expected in ["part 2 of 3", "part 3 of 3", "stopped"] {
+            assert_eq!(line(&mut program).await.as_deref(), Some(expected), "{example}");
+        }
+        assert!(program.wait(WAIT_TIMEOUT).await.success(), "{example}");
+        assert_eq!(client.jobs().await.expect("listed")[0].state, JobState::Succeeded, "{example}");
+    }
+}
+
+#[tokio::test]
+async fn the_example_of_a_stop_token_stops_its_work_at_the_end_of_the_subscription() {
+    needs!(Cplusplus);
+    let server = Server::plain().await;
+    let program = compile_with(&root().join("examples/cpp/stop_token.cpp").to_string_lossy(), &["-std=c++20"]);
+    assert_eq!(run(program, vec![server.endpoint()]).await.stdout, b"the work has stopped\n");
 }
 
 /// Containers are stopped with SIGTERM.
@@ -215,7 +247,7 @@ async fn the_example_of_a_service_takes_flags_and_is_listed_while_it_is_healthy(
             let found = client.kv_client().get("/go-core/services/billing/127.0.0.1:9000", None).await.expect("get");
             (found.kvs().len() == count).then_some(())
         };
-        gocore_etcd_tests::eventually(WAIT_TIMEOUT, "the list follows the check", has_count).await;
+        eventually(WAIT_TIMEOUT, "the list follows the check", has_count).await;
     };
     listed(1).await;
     fs::write(directory.path().join("drain"), "").expect("written");
