@@ -127,6 +127,8 @@ const DISCARDS: &str = r#"
     client.candidacy("a", "me", {}, [](const auto &, const auto &) {});
     client.candidacy("a", "me", {}, [](const auto &, const auto &) {}, error);
     client.run_as_leader("a", "me", {}, [](const auto &) { return Run::done; }, [](int64_t) {});
+    client.run_as_leader("a", "me", {}, [](const auto &) { return Run::done; });
+    client.run_on_schedule("a", {}, [](const auto &) {}, error);
     client.observe("a", [](const auto &, const auto &) {});
     client.lease(Milliseconds(5000));
     client.lease(Milliseconds(5000), {}, error);
@@ -307,6 +309,8 @@ void use(const Client &client, const Lock &lock, const Leadership &leadership, c
     (void)client.lock("a", error), (void)client.try_lock("a", error), (void)client.lease(ttl, error);
     (void)client.campaign("a", "me", error), (void)client.try_campaign("a", "me", error), client.leader("a", error);
     (void)client.register_service({"api", "1", "a:80"}, error), client.discover("api", error), client.services(error);
+    client.request_run("a", error), client.run_job("a", error), client.pause_job("a", error), client.job_status(error);
+    client.resume_job("a", error), client.reset_job("a", error), client.stop_jobs(ttl, error);
     client.config_source("a", error), client.dispatch(error), client.close(error);
     lock.put("a", "b", error), lock.wait_lost(error), lock.wait_lost(ttl, error), lock.unlock(error);
     lock.on_lost(notify, error).cancel(), token.cancel();

@@ -68,6 +68,7 @@ fn each_function_says_who_owns_what_and_that_the_caller_frees_its_outputs() {
 }
 
 /// The rule at the beginning of the header: a function blocks if it has a timeout and no callback, or if it connects.
+/// The timeout of stopping jobs is its wait.
 #[test]
 fn exactly_the_functions_block_that_say_so() {
     let header = Header::new(header());
@@ -75,7 +76,8 @@ fn exactly_the_functions_block_that_say_so() {
     for function in &header.functions {
         let threads = section(function, "Threads").unwrap_or_default();
         let has = |name: &str| function.parameters.iter().any(|one| one.name == name);
-        let blocks = (has("timeout_ms") && !has("callback")) || function.name == "gocore_etcd_client_connect";
+        let blocks = ((has("timeout_ms") || has("wait_ms")) && !has("callback"))
+            || function.name == "gocore_etcd_client_connect";
         assert_eq!(threads.contains("blocks"), blocks, "{}: {threads}", function.name);
         assert!(!(blocks && threads.contains("never waits")), "{}: {threads}", function.name);
         let says_no_wait = threads.contains("never waits") || threads.contains("waits only for the first read");

@@ -101,7 +101,7 @@ impl Generator {
             }
             ("const void *", _) => "\"/misuse\"".to_owned(),
             ("void *", _) => "NULL".to_owned(),
-            ("int64_t", "timeout_ms") => "200".to_owned(),
+            ("int64_t", "timeout_ms" | "wait_ms") => "200".to_owned(),
             ("int64_t", "ttl_ms") => "60000".to_owned(),
             // The id of a lease that does not exist.
             ("int64_t", "id") => "77".to_owned(),
@@ -145,9 +145,11 @@ impl Generator {
                 ["77", "INT32_MIN", "INT32_MAX"].map(|value| refused(name, set(value))).into()
             }
             "int32_t" => ["77", "-1", "INT32_MIN", "INT32_MAX"].map(|value| refused(name, set(value))).into(),
-            "int64_t" if name == "timeout_ms" => ["-2", "INT64_MIN", "INT64_MAX", "365LL * 24 * 3600 * 1000 + 1"]
-                .map(|value| refused(name, set(value)))
-                .into(),
+            "int64_t" if name == "timeout_ms" || name == "wait_ms" => {
+                ["-2", "INT64_MIN", "INT64_MAX", "365LL * 24 * 3600 * 1000 + 1"]
+                    .map(|value| refused(name, set(value)))
+                    .into()
+            }
             "int64_t" if name.ends_with("_ms") => {
                 ["-1", "INT64_MIN", "INT64_MAX"].map(|value| refused(name, set(value))).into()
             }
@@ -315,6 +317,8 @@ impl Generator {
             let is_output = wrong.output_type().is_some();
             text += &match null_result {
                 _ if is_output => format!("    (void){call};\n"),
+                // -1 would wait for ever. Other negative times have run out.
+                _ if wrong.name == "timeout_ms" => check_statement(&call.replace("(size_t)-1", "INT64_MIN"), "== 0"),
                 condition if wrong.c_type == "int32_t" => check_statement(&call.replace("(size_t)-1", "-1"), condition),
                 condition => check_statement(&call, condition),
             };

@@ -58,6 +58,7 @@ impl Function {
             // 0 could be a valid descriptor.
             ("gocore_etcd_client_dispatch_fd", _) => "== -1",
             ("gocore_etcd_error_status", _) => "== GOCORE_ETCD_STATUS_OK",
+            (name, _) if name.ends_with("_wait_stop") => "== true",
             (_, "gocore_etcd_status") => "== GOCORE_ETCD_STATUS_INVALID_ARGUMENT",
             (_, "void") => "",
             _ => "== 0",

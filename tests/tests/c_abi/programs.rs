@@ -187,7 +187,7 @@ pub(crate) fn memory_checked_programs() -> Vec<&'static str> {
         vec!["connect.c", "kv.c", "ranges.c", "watch.c", "lease.c", "lock.c", "election.c", "candidacy.c"];
     programs.push("config_writes.c");
     programs.extend(["election_run.c", "registry.c", "discovery.c", "config_source.c", "config_manager.c"]);
-    programs.extend(["callbacks.c", "dispatch.c", "manager_async.c"]);
+    programs.extend(["callbacks.c", "dispatch.c", "manager_async.c", "steering.c", "stopping.c"]);
     if has_cplusplus() {
         programs.extend(["raii.cpp", "lease.cpp", "election.cpp", "kv.cpp", "async.cpp", "memory.cpp", "watch.cpp"]);
         programs.extend([
@@ -300,6 +300,16 @@ async fn cplusplus_programs_run_jobs_on_a_schedule() {
 }
 
 #[tokio::test]
+async fn a_c_program_runs_pauses_resets_and_lists_a_job_of_another_client() {
+    run_program("steering.c").await;
+}
+
+#[tokio::test]
+async fn work_in_c_sees_each_reason_to_stop_on_its_handle_and_a_stop_lets_runs_finish() {
+    run_program("stopping.c").await;
+}
+
+#[tokio::test]
 async fn the_result_of_a_job_waits_for_as_long_as_the_caller_says() {
     const TIMEOUT: Duration = Duration::from_secs(120);
     needs!(Cplusplus);
@@ -382,7 +392,7 @@ async fn callbacks_read_the_values_that_the_program_reads() {
 }
 
 #[tokio::test]
-async fn a_long_wait_for_a_callback_logs_one_warning() {
+async fn a_long_wait_for_a_callback_logs_one_warning_and_tells_work_without_stop_that_it_has_lost() {
     run_cplusplus_program("long_wait.cpp").await;
 }
 

@@ -185,6 +185,38 @@ static inline gocore_etcd_run *a_run(struct call *call)
     return run;
 }
 
+static inline const char *do_nothing(void *user_data, gocore_etcd_run *run)
+{
+    (void)user_data, (void)run;
+    return NULL;
+}
+
+/* A client that schedules the job "a". */
+static inline gocore_etcd_client *client_for_job_request_run(struct call *call)
+{
+    static const gocore_etcd_schedule yearly = {.struct_size = sizeof yearly, .cron = "@yearly"};
+    gocore_etcd_subscription *job;
+    EXPECT(OK, gocore_etcd_job_run(call->client, "a", &yearly, do_nothing, NULL, NULL, NULL, &job, &err));
+    return call->client;
+}
+
+static inline gocore_etcd_client *client_for_job_request_run_and_wait(struct call *call)
+{
+    return client_for_job_request_run(call);
+}
+
+static inline gocore_etcd_client *client_for_job_pause(struct call *call)
+{
+    return client_for_job_request_run(call);
+}
+
+static inline gocore_etcd_client *client_for_job_resume(struct call *call)
+{
+    client_for_job_request_run(call);
+    EXPECT(OK, gocore_etcd_job_pause(call->client, "a", 0, &err));
+    return call->client;
+}
+
 static inline const gocore_etcd_election_options *a_election_options(struct call *call)
 {
     static const gocore_etcd_election_options options = {.struct_size = sizeof options, .ttl_ms = TTL_MS};

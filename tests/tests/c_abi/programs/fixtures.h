@@ -114,6 +114,13 @@ static inline gocore_etcd_job_listing *a_job_listing(gocore_etcd_client *client)
     return listing;
 }
 
+static inline gocore_etcd_job_status_listing *a_job_status_listing(gocore_etcd_client *client)
+{
+    gocore_etcd_job_status_listing *listing;
+    EXPECT(OK, gocore_etcd_jobs_status(client, 0, &listing, &err));
+    return listing;
+}
+
 static inline void ignore_loss(void *user_data)
 {
     (void)user_data;

@@ -49,11 +49,12 @@ int main(int, char **argv)
     Counter worked;
     const auto run = client->run_as_leader(
         "plain/work", "plain", {},
-        [&](const etcd::Leadership &) {
+        [&](const etcd::Leadership &own) {
+            CHECK(!own.stop_requested() && !own.wait_stop(1ms));
             worked.add();
             return etcd::Run::done;
         },
-        [](int64_t) {}, error);
+        error);
     worked.wait_until(1);
     CHECK(leadership->resign({}, error) && !error);
 

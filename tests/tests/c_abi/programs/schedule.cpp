@@ -1,4 +1,4 @@
-// Jobs on a schedule. The C++ function calls gocore_etcd_job_run.
+// Jobs on a schedule, and the calls that stop and steer them. steering.c and stopping.c test the rules of those.
 
 #include "check.hpp"
 
@@ -48,6 +48,7 @@ static void test_a_wrong_schedule_is_refused(const etcd::Client &client)
     CHECK(refusal({1h, "", "Europe/Berlin"}).find("needs cron") != std::string::npos);
     CHECK(refusal({{}, "0 24 * * *"}).find("wrong hour") != std::string::npos);
     CHECK(refusal({{}, "@daily", "Europe/Berlim"}).find("Europe/Berlim") != std::string::npos);
+    CHECK(refusal({1h, "", "", 1, {}, -1s}).find("time_limit") != std::string::npos);
     CHECK(refusal({{}, std::string("@daily\0x", 8)}).find("NUL") != std::string::npos);
 }
 
@@ -126,6 +127,70 @@ static void test_work_that_has_returned_succeeds_if_the_client_closes_during_its
     until_state(etcd::Client::connect(config), "queues", etcd::JobState::succeeded);
 }
 
+static void test_a_job_is_steered_and_listed(etcd::Config config)
+{
+    config.prefix = "/steering-cpp";
+    const auto client = etcd::Client::connect(config);
+    etcd::Error error;
+    CHECK(!client.request_run("steered", error) && error.status() == GOCORE_ETCD_STATUS_NOT_FOUND);
+    CHECK(client.run_job(std::string("a\0", 2), error).name.empty() && error);
+    CHECK(thrown_by([&] { client.pause_job("steered"); }) == GOCORE_ETCD_STATUS_NOT_FOUND);
+    CHECK(!client.reset_job("steered", error) && !error && client.job_status(error).empty());
+
+    Counter runs;
+    const auto job = client.run_on_schedule("steered", {LONG}, [&](const etcd::JobRun &) { runs.add(); }, error);
+    CHECK(client.run_job("steered").state == etcd::JobState::succeeded && runs.count() == 1);
+    client.pause_job("steered");
+    auto status = client.job_status().at(0);
+    CHECK(status.name == "steered" && status.is_paused && !status.next_due && !status.is_requested);
+    CHECK(status.schedule.find("every") == 0 && status.runs.size() == 1 && status.runs[0].attempt == 1);
+    client.resume_job("steered");
+    for (int round = 0; (status = client.job_status().at(0)).hosts.empty(); round++) {
+        CHECK(round < 6000);
+        std::this_thread::sleep_for(10ms);
+    }
+    CHECK(status.hosts[0] == status.runs[0].host && status.next_due > status.runs[0].due && status.problem.empty());
+
+    Recorder<bool> results;
+    const auto done = [&](const etcd::Error &failure) { results.add(!failure); };
+    const auto is_true = [&](bool result, const etcd::Error &) { results.add(result); };
+    client.pause_job_async("steered", {}, done);
+    client.run_job_async("steered", {}, [&](etcd::Job run, const etcd::Error &) { results.add(run.attempt == 2); });
+    CHECK(results.nth(0) && results.nth(1));
+    client.job_status_async({}, [&](auto all, const etcd::Error &) { results.add(all.at(0).is_paused); });
+    CHECK(results.nth(2));
+    client.resume_job_async("steered", {}, done);
+    client.request_run_async("steered", {}, done);
+    runs.wait_until(3);
+    client.stop_jobs_async(etcd::wait_forever, is_true);
+    CHECK(results.nth(3) && results.nth(4) && results.nth(5) && !client.job_status().at(0).is_paused);
+    client.reset_job_async("steered", {}, is_true);
+    CHECK(results.nth(6) && client.job_status().empty());
+}
+
+static void test_work_without_stop_sees_its_time_limit_and_the_end_of_a_stop(const etcd::Config &config)
+{
+    const auto host = etcd::Client::connect(config);
+    Counter began, told;
+    const auto work = [&](const etcd::JobRun &run) {
+        began.add();
+        CHECK(run.wait_stop() && run.stop_requested() && run.lock().loss_reason() == etcd::LossReason::stopped);
+        told.add();
+    };
+    etcd::JobSchedule limited{LONG};
+    limited.time_limit = std::getenv("UNDER_MEMCHECK") != nullptr ? 5s : 1s;
+    const auto first = host.run_on_schedule("limited", limited, work);
+    CHECK(host.run_job("limited").reason.find("time limit") != std::string::npos);
+    told.wait_until(1);
+
+    const auto second = host.run_on_schedule("unlimited", {LONG}, work);
+    host.request_run("unlimited");
+    began.wait_until(2);
+    // In C, -1 would wait for ever.
+    CHECK(!host.stop_jobs(-1ms));
+    until_state(host, "unlimited", etcd::JobState::interrupted);
+}
+
 int main(int argc, char **argv)
 {
     CHECK(argc > 1);
@@ -135,6 +200,8 @@ int main(int argc, char **argv)
     test_a_wrong_schedule_is_refused(client);
     test_the_outcome_is_recorded(client);
     test_a_failed_run_is_repeated_with_attempts(client);
+    test_a_job_is_steered_and_listed(config);
+    test_work_without_stop_sees_its_time_limit_and_the_end_of_a_stop(config);
     test_work_that_has_returned_succeeds_if_the_client_closes_during_its_writes(config);
     test_stopped_work_is_interrupted(config, "closed", [](etcd::Client &host, auto &) { host.close(); });
     test_stopped_work_is_interrupted(config, "cancelled", [](auto &, etcd::Subscription &job) { job.cancel(); });
