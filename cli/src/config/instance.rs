@@ -74,6 +74,8 @@ pub(super) struct Instance {
     hidden_by: BTreeMap<String, String>,
     pub(super) problems: Vec<SourceProblem>,
     pub(super) unknown: Vec<String>,
+    /// The paths at whose last change a handler has failed.
+    pub(super) failed: Vec<String>,
     reason: String,
     /// Whether it has failed at its start, and does not watch.
     stopped: bool,
@@ -96,6 +98,7 @@ impl Instance {
             hidden_by,
             problems,
             unknown,
+            failed: report.failed.clone(),
             reason,
             stopped,
         }
@@ -131,6 +134,7 @@ impl Instance {
             if unreadable.is_empty() { String::new() } else { format!("cannot read {}", unreadable.join(", ")) },
             if hidden.is_empty() { String::new() } else { format!("hides {}", hidden.join(", ")) },
             if self.unknown.is_empty() { String::new() } else { format!("does not know {}", self.unknown.join(", ")) },
+            if self.failed.is_empty() { String::new() } else { format!("has failed for {}", self.failed.join(", ")) },
             if self.stopped { "did not start".to_owned() } else { String::new() },
         ];
         details.into_iter().filter(|detail| !detail.is_empty()).collect()

@@ -25,7 +25,7 @@ const MAX_PROBLEMS: usize = 6;
 /// How many characters a path or a name has at most, and how many a reason has.
 const MAX_NAME: usize = 200;
 const MAX_REASON: usize = 1000;
-/// A longer value is not parsed. Without `hidden_by`, ours are shorter, even if each character takes four bytes.
+/// A longer value is not parsed. Without `hidden_by` and `failed`, ours are shorter, even if each character takes four bytes.
 const MAX_SIZE: usize = 64 << 10;
 
 /// What one running manager has done with a configuration. The texts are short and have no control characters.
@@ -59,6 +59,9 @@ pub struct Report {
     /// The paths of the document for which the program has no field, and entries that differ from one of a lower
     /// layer only in `_` and `-`. Empty if the document was refused.
     pub unknown: Vec<String>,
+    /// The paths at whose last change a handler has failed. They do not change `state`. Empty in a report that would be
+    /// too long.
+    pub failed: Vec<String>,
     /// The text of the validator or the handler, if the program sends it.
     pub reason: String,
     /// Whether the manager has failed at its start, and so does not watch.
@@ -139,6 +142,8 @@ struct Record {
     problems: Vec<SourceProblem>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     unknown: Vec<String>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    failed: Vec<String>,
     #[serde(skip_serializing_if = "String::is_empty")]
     reason: String,
     #[serde(skip_serializing_if = "std::ops::Not::not")]
@@ -167,6 +172,7 @@ impl Report {
             hidden_by: shortened_paths(&record.hidden_by),
             problems: shortened_problems(&record.problems),
             unknown: shortened_paths(&unknown),
+            failed: shortened_paths(&record.failed),
             reason: shortened(&reason, MAX_REASON),
             stopped,
             announces_end: ended.is_some(),
@@ -188,13 +194,18 @@ impl Report {
             hidden_by: shortened_paths(&self.hidden_by),
             problems: shortened_problems(&self.problems),
             unknown: shortened_paths(&self.unknown),
+            failed: shortened_paths(&self.failed),
             reason: shortened(&self.reason, MAX_REASON),
             stopped: self.stopped,
             // The report of a manager that did not start is left to expire.
             ended: (!self.stopped).then_some(false),
         };
-        if serde_json::to_vec(&record).is_ok_and(|value| value.len() > MAX_SIZE) {
+        let is_too_long = |record: &Record| serde_json::to_vec(record).is_ok_and(|value| value.len() > MAX_SIZE);
+        if is_too_long(&record) {
             record.hidden_by.clear();
+            if is_too_long(&record) {
+                record.failed.clear();
+            }
         }
         serde_json::to_vec(&record).unwrap_or_default()
     }

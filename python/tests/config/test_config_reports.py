@@ -296,3 +296,46 @@ def test_a_handler_that_has_failed_gets_each_change_once(make_manager, client, o
     assert state_after(db="db2") == "failed"
     assert state_after(db="db2", banner="sale") == "applied"
     assert calls == [("db1", "db2"), ("db2", "db2")]
+
+
+@each_api
+def test_the_paths_of_a_failed_change_are_named_until_each_changes_again(make_manager, client, other_client, report_at):
+    def reconnect(old, new):
+        if old["db"]["host"] != new["db"]["host"] == "bad":
+            raise ConnectionError
+
+    def report_after(host, port, banner):
+        values = {"db": {"host": host, "port": port}, "banner": banner, "foreign": host}
+        report = report_at(other_client.config_source("app").save(values))
+        return report["state"], report.get("failed")
+
+    defaults = {"db": {"host": "good", "port": 1}, "banner": ""}
+    settings = make_manager(defaults, source=client.config_source("app"), report=True)
+    settings.start_watch()
+    settings.on_change(reconnect)
+    state, paths = report_after("bad", 2, "")
+    assert (state, paths[:2]) == ("failed", ["db.host", "db.port"])
+    assert report_after("bad", 2, "sale") == ("applied", paths)
+    assert settings.last_error is None
+    assert report_after("bad", 3, "sale") == ("applied", [path for path in paths if path != "db.port"])
+    assert report_after("good", 3, "sale") == ("applied", None)
+
+
+def test_a_slow_handler_that_fails_names_no_path_that_has_changed_since(make_manager, client, report_at, until):
+    source, started, proceed = client.config_source("app"), threading.Event(), threading.Event()
+
+    def fail_once(_old, _new):
+        if not started.is_set():
+            started.set()
+            proceed.wait(60)
+            raise ConnectionError
+
+    settings = make_manager({"a": 0, "b": 0}, source=source, report=True)
+    settings.start_watch()
+    settings.on_change(fail_once)
+    source.save({"a": 1, "b": 1})
+    assert started.wait(60)
+    revision = source.save({"a": 2, "b": 1})
+    until(lambda: settings.get()["a"] == 2)
+    proceed.set()
+    assert report_at(revision)["failed"] == ["b"]

@@ -405,3 +405,16 @@ async fn a_reader_lists_an_unreadable_report_and_keeps_one_that_vanishes_for_a_w
     assert_eq!(next(&mut watch).await, []);
     assert!(deleted_at.elapsed() > Duration::from_millis(1900), "it is kept for 2 s");
 }
+
+#[tokio::test]
+async fn the_paths_of_a_failed_change_stay_in_the_report_until_they_change_again() {
+    let (_server, client, source) = setup().await;
+    let manager = watching(reporting(&client)).await;
+    manager.on_change_async(async |old, new| {
+        if old.server.port != new.server.port && new.server.port == 13 { Err("in use".into()) } else { Ok(()) }
+    });
+    assert_eq!(report(&source, save_port(&source, 13).await, Failed).await.failed, ["server.port"]);
+    let revision = save_yaml(&source, "{host: other, server: {port: 13}}").await;
+    assert_eq!(report(&source, revision, Applied).await.failed, ["server.port"]);
+    assert_eq!(report(&source, save_port(&source, 81).await, Applied).await.failed, [""; 0]);
+}

@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use gocore_etcd_core::config::{Document, FileSource};
+use gocore_etcd_core::config::{Document, FileSource, Manager};
 use gocore_etcd_tests::fixtures::WAIT_TIMEOUT;
 use gocore_etcd_tests::{Proxy, eventually};
 use serde_json::{Value, json};
@@ -162,4 +162,27 @@ async fn set_and_edit_do_not_reset_the_values_that_an_instance_keeps_after_a_del
     shell.config(&["rollback", "app"], 0).await;
     shell.config(&["set", "app", "other", "1"], 0).await;
     assert_eq!(shell.config(&["get", "app", "limit"], 0).await.out, "5\n");
+}
+
+#[tokio::test]
+async fn a_failed_change_is_warned_of_until_its_value_changes_again() {
+    const WARNING: &str =
+        "a handler has failed at the last change of limit; the program may still use the earlier value";
+    let shell = Shell::open().await;
+    shell.config(&["set", "app", "limit", "5"], 0).await;
+    let manager = Manager::new("app", json!({"limit": 1, "level": "info"}));
+    let manager = manager.source(shell.client.config_source("app").unwrap()).report(true);
+    manager.start_watch().await.unwrap();
+    manager.on_change(|old, new| assert!(old["limit"] == new["limit"] || new["limit"] != 13));
+    shell.until_reports("app", 1).await;
+    shell.config(&["set", "app", "limit", "13", "--wait"], 1).await;
+
+    let other = shell.config(&["set", "app", "level", "debug", "--wait", "--rollback-if-refused"], 0).await;
+    assert!(other.err.contains(WARNING), "{}", other.err);
+    let status = shell.config(&["status", "app"], 0).await;
+    assert!(status.err.contains(WARNING) && status.out.contains("has failed for limit"), "{}", status.out);
+    assert_eq!(shell.config(&["status", "app", "--json"], 0).await.json()[0]["failed"], json!(["limit"]));
+
+    assert!(!shell.config(&["set", "app", "limit", "6", "--wait"], 0).await.err.contains("handler"));
+    assert_eq!(shell.config(&["status", "app"], 0).await.err, "");
 }

@@ -83,7 +83,9 @@ fn texts_are_short_and_cannot_control_a_terminal() {
     let (long, many) = ("𝄞".repeat(5000), vec!["𝄞".repeat(5000); 100]);
     let problems = vec![SourceProblem { source: long.clone(), kind: "permission denied".to_owned() }; 100];
     let (hidden, hidden_by) = (many.clone(), many.clone());
-    let largest = Report { reason: long, hidden, hidden_by, problems, refused: many, ..applied("a", "new", 10) };
+    let failed = many.clone();
+    let largest =
+        Report { reason: long, hidden, hidden_by, problems, failed, refused: many, ..applied("a", "new", 10) };
     let largest = read(largest.to_value(&Process::current()));
     assert_eq!((largest.state, largest.problems.len()), (ReportState::Applied, MAX_PROBLEMS));
 }

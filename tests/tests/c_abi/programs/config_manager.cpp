@@ -180,7 +180,7 @@ static void test_reports(const etcd::Client &client)
     source.load();
     CHECK(report_with(client, "") == applied);
     proceed.set_value();
-    report_with(client, R"("state":"failed"})");
+    report_with(client, R"("state":"failed","failed":["port"]})");
     manager.reset();
 
     settings.report = false;

@@ -24,7 +24,8 @@ pub struct Change<V> {
 }
 
 /// What `Snapshot::document` returns for a configuration. It costs nothing until it is asked for.
-pub struct LazyDocument<V>(Arc<ActiveConfig<V>>);
+#[derive(Clone)]
+pub struct LazyDocument<V>(pub(super) Arc<ActiveConfig<V>>);
 
 impl<V> LazyDocument<V> {
     /// The document, with the original text of its scalars.

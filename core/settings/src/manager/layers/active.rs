@@ -64,6 +64,11 @@ impl<V> ActiveConfig<V> {
         }
     }
 
+    /// The values that the program has, in two parts.
+    pub(crate) fn values(&self) -> [&Map; 2] {
+        [self.reading.as_ref().map_or(&self.document, |reading| &reading.values), &self.unwritten]
+    }
+
     /// A document with the names that the program's type knows.
     pub(crate) fn fields(&self) -> &Map {
         self.reading.as_ref().map_or(&self.document, |reading| &reading.fields)

@@ -8,7 +8,7 @@ use futures_util::FutureExt;
 use tokio::sync::watch;
 use tokio_util::sync::DropGuard;
 
-use crate::manager::engine::changes::Changes;
+use crate::manager::engine::changes::{Changes, LazyDocument};
 use common::error::{Error, panic_message, with_causes};
 
 /// None until a configuration without defaults is loaded, and after its reset.
@@ -34,12 +34,13 @@ impl<T> Handlers<T> {
     }
 }
 
-/// Awaits a handler for each change, until the manager is reset. `failed` gets the reason of each failure.
+/// Awaits a handler for each change, until the manager is reset. `failed` gets the change and the reason of each
+/// failure.
 pub(super) async fn run_async<T: Send + Sync + 'static, F>(
     mut changes: Changes<Active<T>>,
     initial: Active<T>,
     mut handler: impl FnMut(Arc<T>, Arc<T>) -> F,
-    failed: impl Fn(&str),
+    failed: impl Fn(&[LazyDocument<Active<T>>; 2], &str),
 ) where
     F: Future<Output = Result<(), Box<dyn StdError + Send + Sync>>>,
 {
@@ -50,7 +51,7 @@ pub(super) async fn run_async<T: Send + Sync + 'static, F>(
             Ok(Err(error)) => with_causes(&*error),
             Err(panic) => format!("it panicked: {}", panic_message(&*panic)),
         };
-        failed(&why);
+        failed(&change.documents, &why);
     }
 }
 
