@@ -2,6 +2,7 @@
 
 import asyncio
 import logging
+import traceback
 
 import pytest
 
@@ -60,31 +61,17 @@ def test_written_settings_are_validated_even_if_another_layer_overrides_them(mak
     assert config_dir.file.read_text() == before
 
 
-@each_api
-@pytest.mark.parametrize(
-    ("problems", "reason"),
-    [
-        (["a: wrong", "b: wrong"], "a: wrong; b: wrong"),
-        ([None, ValueError("wrong")], "wrong"),
-        ([True, False], "no reason"),
-        ([{"loc": ("port",), "input": 0}], "list of problems"),
-        ([("port", "is 0")], "list of problems"),
-    ],
-)
-def test_a_validator_may_refuse_by_returning_a_list_of_problems(make_manager, problems, reason):
-    with pytest.raises(MalformedError, match=reason):
-        make_manager(validate=lambda _: problems).read()
-    for no_problems in [], [None, True, "", (True, "fine"), Settings()]:
-        make_manager(validate=lambda _, result=no_problems: result).read()
-
-
 def test_a_refusal_blames_only_a_variable_whose_value_applies(make_manager, monkeypatch):
     monkeypatch.setenv("APP_SERVER_PORT", "81")
     with pytest.raises(MalformedError, match=r"server\.port is set in the program's overrides") as caught:
         make_manager(environment=True, overrides={"server": {"port": 0}}, validate=reject_port_zero).read()
     assert "APP_SERVER_PORT" not in str(caught.value)
+
+    def refuse_the_section(_):
+        raise ValueError("server: is wrong as a whole")
+
     with pytest.raises(InvalidArgumentError, match="APP_SERVER_PORT"):
-        make_manager(environment=True, validate=lambda _: "server: is wrong as a whole").read()
+        make_manager(environment=True, validate=refuse_the_section).read()
 
 
 def test_a_validator_may_refuse_by_returning_false(make_manager):
@@ -96,25 +83,23 @@ def test_a_validator_may_refuse_by_returning_false(make_manager):
         make_manager(validate=lambda _: asyncio.sleep(0)).set("ratio", 0.5)
 
 
-@pytest.mark.parametrize(
-    ("verdict", "reason"),
-    [
-        ("port: too low", "port: too low"),
-        (ValueError("port: too low"), "port: too low"),
-        ((False, "port: too low"), "port: too low"),
-        ((False, ValueError("port: too low")), "port: too low"),
-        ((False, None), "no reason"),
-        (0, "no reason"),
-    ],
-)
-def test_a_validator_may_refuse_by_returning_its_reason_or_zero(make_manager, verdict, reason):
-    with pytest.raises(MalformedError, match=reason):
-        make_manager({"port": 1}, validate=lambda _: verdict).read()
-
-
-@pytest.mark.parametrize("verdict", [None, True, 1, "", (True, "fine"), (0, 1), {}, object()])
-def test_any_other_result_of_a_validator_accepts(make_manager, verdict):
+@pytest.mark.parametrize("verdict", [None, True])
+def test_a_validator_accepts_with_none_or_true(make_manager, verdict):
     assert make_manager({"port": 1}, validate=lambda _: verdict).read() == {"port": 1}
+
+
+@each_api
+@pytest.mark.parametrize(
+    "verdict",
+    [0, 1, "", "hush", [], ["hush"], {}, {"port": "hush"}, (True, "hush"), (False, "hush"), ValueError("hush")],
+    ids=repr,
+)
+def test_any_other_result_of_a_validator_refuses_and_only_its_type_is_named(make_manager, caplog, verdict):
+    settings = make_manager({"port": 1}, validate=lambda _: verdict)
+    for call, kind in (settings.read, MalformedError), (lambda: settings.set("port", 2), InvalidArgumentError):
+        with pytest.raises(kind, match=f"the type {type(verdict).__name__}: return None or True") as caught:
+            call()
+        assert "hush" not in "".join(traceback.format_exception(caught.value)) + caplog.text
 
 
 def test_invalid_arguments_are_refused_by_name(make_manager, client):

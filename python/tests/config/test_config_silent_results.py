@@ -1,12 +1,11 @@
-"""Writes, nulls and results of validators that would otherwise do something else than the program means."""
+"""Writes and nulls that would otherwise do something else than the program means."""
 
 import threading
 from contextlib import suppress
-from urllib.parse import urlparse
 
 import pytest
 
-from gocore_etcd import DeadlineExceededError, FileSource, InvalidArgumentError, MalformedError, ReadOnlyError, config
+from gocore_etcd import DeadlineExceededError, FileSource, InvalidArgumentError, ReadOnlyError, config
 from support.app_settings import Settings
 
 
@@ -77,53 +76,6 @@ def test_a_document_that_just_fits_into_a_request_can_still_be_changed(make_mana
     source = client.config_source("app")
     source.save({"text": "x" * 1_560_000, "port": 1})
     assert make_manager({"port": 0}, source=source).set("port", 10)["port"] == 10
-
-
-VALUES = {"banner": " Big sale ", "hosts": "a,b", "groups": {"night shift": "x"}}
-
-
-@pytest.mark.parametrize(
-    "verdict",
-    [
-        ("hosts", ValueError("hush")),
-        {"hosts": [KeyError("hush")]},
-        {"groups": {"a": KeyError("hush")}},
-        ("hosts", "hush is unknown"),
-        {"hosts": ["hush is unknown"]},
-        {"groups": {"night shift": ["hush is unknown"]}},
-        {"hosts: hush is unknown"},
-        {ValueError("hush")},
-        frozenset({ValueError("hush")}),
-    ],
-)
-def test_a_validator_that_returns_its_problems_refuses_and_is_not_quoted(make_manager, verdict):
-    with pytest.raises(MalformedError, match=f"returned a {type(verdict).__name__} of problems") as caught:
-        make_manager(VALUES, validate=lambda _: verdict).read()
-    assert "hush" not in str(caught.value)
-
-
-@pytest.mark.parametrize(
-    "validate",
-    [
-        dict,
-        lambda it: {**it, "port": 80},
-        lambda it: {**it, "greeting": "a default of the schema"},
-        lambda it: {"banner": it["banner"].strip().upper(), "hosts": it["hosts"].split(",")},
-        lambda it: {"groups": {**it["groups"], "cron": "0 2 * * *"}},
-        lambda _: ("ok", "hosts are free"),
-        lambda _: {"errors": [], "warnings": ["hosts are few"]},
-        lambda _: {"banner": "Hi x"},
-        lambda _: {"banner": "Sale for you", "hosts": "a and b", "groups": {"night shift": "x and y"}},
-        lambda it: set(it["groups"]),
-        lambda it: tuple(it["hosts"].split(",")),
-        lambda _: urlparse("http://a.test/a b"),
-        lambda _: (True, "all is fine"),
-        lambda _: {},
-        lambda _: (),
-    ],
-)
-def test_a_validator_that_returns_converted_settings_or_no_problem_accepts(make_manager, validate):
-    assert make_manager(VALUES, validate=validate).read() == VALUES
 
 
 def test_a_write_beside_an_overlay_in_etcd_needs_a_named_file(client, config_dir, monkeypatch):
