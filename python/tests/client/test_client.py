@@ -204,14 +204,13 @@ def test_closing_ends_the_calls_of_other_threads(endpoint, client, prefix, lock_
     held.unlock()
 
 
-def test_an_unclosed_client_causes_a_warning_and_is_closed(endpoint, prefix, lock_queue, until):
+def test_an_unclosed_client_causes_a_warning_and_is_closed(endpoint, prefix, other_client, until):
     client = Client(endpoint, prefix=prefix)
-    lock = client.lock("unclosed", ttl=30)
+    client.register(gocore_etcd.Descriptor("unclosed", "1", "10.0.0.1:80"), ttl=600)
     with pytest.warns(ResourceWarning, match=r"^unclosed <gocore_etcd\.Client .* open>$"):
-        del lock, client
+        del client
         gc.collect()
-    with Client(endpoint, prefix=prefix) as other:
-        other.lock("unclosed", timeout=60).unlock()
+    until(lambda: not other_client.discover("unclosed"))
 
 
 def test_an_operation_without_references_is_cancelled(client, other_client, lock_queue, until):

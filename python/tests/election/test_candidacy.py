@@ -96,20 +96,14 @@ def test_a_candidacy_that_lost_the_leadership_campaigns_again(client, delete_own
 
 @each_api
 @pytest.mark.parametrize("with_handler", [False, True])
-def test_a_candidacy_without_references_ends(client, other_client, election_queue, until, with_handler):
+def test_a_candidacy_without_references_goes_on(client, other_client, election_queue, until, with_handler):
     handler = (lambda _: None) if with_handler else None
     with other_client.campaign("k", "leader", ttl=TTL):
-        candidacy = client.candidacy("k", "me", ttl=TTL, handler=handler)
+        client.candidacy("k", "me", ttl=TTL, handler=handler)
         until(lambda: len(election_queue("k")) == 2)
-        del candidacy
-        until(lambda: len(election_queue("k")) == 1)
-    candidacy = client.candidacy("k", "me", ttl=TTL, handler=handler)
-    until(candidacy.is_leader)
-    leadership = candidacy.leadership
-    del candidacy
-    assert leadership.put(client.key("x"), b"") > 0, "a reference to the leadership keeps it held"
-    del leadership
-    until(lambda: not election_queue("k"))
+    until(lambda: other_client.leader("k").identity == "me")
+    client.close()
+    assert other_client.leader("k") is None
 
 
 def test_a_refused_candidacy_warns_once_with_and_without_a_handler(etcd, caplog, until):

@@ -171,15 +171,9 @@ def test_my_lock_is_not_released(client, other_client, expect_quotes):
         expect_quotes(lambda: client.lock("cleanup", timeout=SHORT_TIMEOUT))
 
 
-def test_my_lock_ends_too_early(client, expect_quotes):
-    lock = client.try_lock("cleanup")
-    del lock
-    expect_quotes()
-
-
-def test_my_lock_ends_too_late(client, expect_quotes):
-    client.lock("migrate")
-    expect_quotes()
+def test_my_python_program_has_dropped_a_lock(client, expect_quotes):
+    assert client.try_lock("cleanup")
+    expect_quotes(lambda: client.try_lock("cleanup"))
 
 
 def test_my_lock_is_lost(etcd, client, expect_quotes):

@@ -100,7 +100,6 @@ def test_a_handler_is_called_for_a_loss_and_not_for_a_release(api, client, endpo
     released = acquire(client)
     released.on_lost(lambda: unwanted.append("released"))
     release(released)
-    acquire(client).on_lost(lambda: unwanted.append("dropped"))
     with api.Client(endpoint) as closed:
         held = acquire(closed)
         held.on_lost(lambda: unwanted.append("closed"))

@@ -28,22 +28,18 @@ def warnings_of(script):
     return warnings_of
 
 
-def test_a_handle_that_is_collected_while_active_warns_once_for_each_client_and_kind(warnings_of):
+def test_a_lease_that_is_collected_while_alive_warns_once_for_each_client(warnings_of):
     lines = warnings_of("""
-for name in "ab":
-    assert client.try_lock(name)
-    client.campaign(name, "me")
-    client.candidacy(name, "me")
-    client.lease(10)
+client.lease(10)
+client.lease(10)
 async def main():
     async with aio.Client(ENDPOINT, prefix=PREFIX) as client:
-        assert await client.try_lock("c")
+        await client.lease(10)
+        await asyncio.sleep(0)
 asyncio.run(main())
 """)
-    for line, kind in zip(lines, ["lock", "leadership", "candidacy", "lease", "lock"], strict=True):
-        assert f"a {kind} {'has ended' if kind == 'candidacy' else 'ends after its TTL'}" in line
-        assert "`with`" in line
-    assert "/locks/a" in lines[0]
+    assert len(lines) == 2
+    assert all("a lease ends after its TTL" in line and "`with`" in line for line in lines)
 
 
 def test_handles_that_end_in_any_other_way_do_not_warn(warnings_of):

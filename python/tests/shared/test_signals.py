@@ -11,6 +11,7 @@ from types import SimpleNamespace
 import pytest
 
 from gocore_etcd import EtcdError, MalformedError
+from gocore_etcd._internal.client import kept_owners
 from gocore_etcd._internal.process import threads
 from gocore_etcd._internal.waiting import call
 from support.helpers import RUN_SLOW_TESTS
@@ -97,18 +98,33 @@ def test_ctrl_c_ends_the_wait_for_a_close_and_another_call_waits_for_it(proxied,
     free.unlock()
 
 
-def test_ctrl_c_at_any_moment_leaks_no_lock(client, other_client):
+def test_a_call_that_ctrl_c_ends_at_any_moment_holds_no_lock(client, other_client):
     for moment in range(INTERRUPT_ROUNDS):
-        timer = _sigint_timer(moment * 0.012 / INTERRUPT_ROUNDS, [])
+        timer, held = _sigint_timer(moment * 0.012 / INTERRUPT_ROUNDS, []), []
         with contextlib.suppress(KeyboardInterrupt):
             timer.start()
-            client.lock("k", ttl=30).unlock()
+            held += [client.lock("k", ttl=30)]  # no call, after which the signal could come
+            held[0].unlock()
             time.sleep(30)  # until the signal comes
         timer.join()
+        for lock in held:
+            lock.unlock()
     other_client.lock("k", timeout=60).unlock()
 
 
-def test_ctrl_c_while_free_threaded_python_starts_a_thread_leaks_no_lock(client, other_client):
+def test_ctrl_c_while_the_client_begins_to_keep_a_lock_releases_it(client, other_client, monkeypatch):
+    def interrupted(*_):
+        raise KeyboardInterrupt
+
+    with monkeypatch.context() as patch:
+        patch.setattr(kept_owners._Entry, "__init__", interrupted)
+        with pytest.raises(KeyboardInterrupt) as caught:
+            client.lock("k", ttl=600)
+    other_client.lock("k", timeout=60).unlock()
+    assert caught.tb, "the frames are still there"
+
+
+def test_ctrl_c_while_free_threaded_python_starts_a_thread_leaks_no_lease(client, until):
     never_started = []
 
     def interrupted_start(target, _name):
@@ -119,8 +135,8 @@ def test_ctrl_c_while_free_threaded_python_starts_a_thread_leaks_no_lock(client,
         patch.setattr(threads, "IS_FREE_THREADED", True)
         patch.setattr(threads, "start", interrupted_start)
         with pytest.raises(KeyboardInterrupt):
-            client.lock("k")
-    other_client.lock("k", timeout=20).unlock()
+            client.lease(2)
+    until(lambda: not client.status()["leases"])
 
 
 def test_ctrl_c_just_after_a_long_wait_was_answered_leaks_no_lock(client, other_client, until):

@@ -80,20 +80,20 @@ def test_16_threads_share_clients_locks_watches_and_managers_until_the_exit(scri
     assert (code, out) == (0, "[] True\n"), err
 
 
-def test_what_a_blocked_thread_has_acquired_is_released_when_another_drops_it(client, other_client):
+def test_the_lease_of_a_blocked_thread_expires_when_another_drops_it(client, until):
     held, end = queue.Queue(), threading.Event()
 
     def acquire_and_block():
-        held.put([client.campaign("k", "me", ttl=2)])
+        held.put([client.lease(2)])
         end.wait()
 
     thread = threading.Thread(target=acquire_and_block)
     thread.start()
     try:
-        leaderships = held.get(timeout=60)
-        client.kv.put(client.key("pause"), "lets the thread reach its wait")
-        leaderships.clear()
-        other_client.campaign("k", "other", timeout=60).resign()
+        leases = held.get(timeout=60)
+        client.kv.put(client.key("k"), "also lets the thread reach its wait", lease=leases[0].id)
+        leases.clear()
+        until(lambda: client.kv.get(client.key("k")) is None)
     finally:
         end.set()
         thread.join()

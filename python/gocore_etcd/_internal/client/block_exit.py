@@ -93,7 +93,8 @@ class BlockExit:
         body_error.add_note(f"and while releasing what the block held: {failure}")
         if isinstance(failure, ClosedError):
             return True  # Closing releases it, or reports why it cannot.
-        emit(logging.WARNING, "not everything could be released after %s: %s", type(body_error).__name__, failure)
+        # As a string: a handler may store the record, and the traceback would keep a lock whose release has not begun.
+        emit(logging.WARNING, "not everything could be released after %s: %s", type(body_error).__name__, str(failure))
         return True
 
 
