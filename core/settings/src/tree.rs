@@ -4,6 +4,7 @@
 //! - `letter_case`, `declared_names`, `key_map`: how names are compared and found
 //! - `path`, `path_limit`, `flatten`: the paths of values, and the flat view of a tree
 //! - `list_items`, `change`: what differs between two trees
+//! - `unread_name`: the variables and secrets of a layer that set nothing
 //! - `json`: a tree as JSON text
 
 pub(crate) mod change;
@@ -16,5 +17,6 @@ pub(crate) mod list_items;
 pub mod path;
 pub mod path_limit;
 pub mod raw_value;
+pub(crate) mod unread_name;
 pub mod value;
 pub mod value_kind;

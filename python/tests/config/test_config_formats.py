@@ -134,7 +134,7 @@ def test_a_directory_of_secrets_is_only_read(tmp_path):
 
 @pytest.mark.parametrize(
     ("files", "warnings"),
-    [({"app_port": "2"}, ["app_port"]), ({"app_port": "2", "port": "2"}, []), ({}, [])],
+    [({"web_port": "2"}, ["web_port"]), ({"web_port": "2", "port": "2"}, []), ({}, [])],
 )
 def test_files_without_a_field_get_one_warning_only_if_no_file_is_read(tmp_path, caplog, files, warnings):
     for name, text in files.items():

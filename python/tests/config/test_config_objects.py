@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Annotated, Any, Final
 
 import pytest
 
-from gocore_etcd import InvalidArgumentError, MalformedError
+from gocore_etcd import MalformedError
 
 if TYPE_CHECKING:
     from sqlite3 import Connection  # noqa: TC004
@@ -156,7 +156,7 @@ def test_a_class_with_sources_saves_no_defaults_that_would_hide_a_later_variable
     assert make_manager(Model).read().port == 90
 
 
-def test_a_class_without_init_settings_is_refused_for_that(make_manager):
+def test_a_class_without_init_settings_gets_the_stored_values(make_manager, config_dir):
     class Settings(pydantic_settings.BaseSettings):
         required: int
 
@@ -164,8 +164,8 @@ def test_a_class_without_init_settings_is_refused_for_that(make_manager):
         def settings_customise_sources(cls, settings_cls, env_settings, **_):
             return (env_settings,)
 
-    with pytest.raises(InvalidArgumentError, match="leaves out init_settings"):
-        make_manager(Settings)
+    config_dir.write("required: 2")
+    assert make_manager(Settings).read().required == 2
 
 
 def test_a_warning_names_the_entry_that_a_default_map_keeps(make_manager, caplog):

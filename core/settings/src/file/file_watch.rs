@@ -11,6 +11,7 @@ use super::{FileSource, LOAD, OPEN_WRITER, SeenContent};
 use crate::document::Document;
 use crate::source::{ConfigChange, PendingLoad, SourceWatch};
 use crate::tree::raw_value::{PartlyRead, RawMap};
+use crate::tree::unread_name::UnreadName;
 use crate::watched::Watched;
 use common::error::{Error, ErrorKind, Result};
 use common::pending_read::PendingRead;
@@ -69,8 +70,12 @@ impl Reading {
     fn of(source: &FileSource, notifications: &Arc<Notifications>) -> Self {
         let file_state = &source.state;
         // Watch before reading, so that no change in between is missed.
+        let folders = || source.secrets.as_ref().map(|secrets| secrets.folders());
+        let watched_folders = folders();
         let interval = if notifications.watch_path(file_state) { READ_INTERVAL } else { SHORT_READ_INTERVAL };
         let found = source.read_document(/* is_for_watch */ true);
+        // The next read watches the new folders of secrets.
+        let interval = if folders() == watched_folders { interval } else { DEBOUNCE_DELAY };
         let is_not_found = found.as_ref().is_err_and(|error| error.kind() == ErrorKind::NotFound);
         let is_blank = source.seen_by_manager.is_some() && is_not_found && file_state.file.exists();
         Self { interval, found, is_blank }
@@ -79,8 +84,8 @@ impl Reading {
 
 #[derive(PartialEq)]
 enum Report {
-    /// With its unknown tags, because one that comes or goes changes no value.
-    Document(Watched, Option<Arc<Vec<PartlyRead>>>),
+    /// With its unknown tags and unread secrets, because one that comes or goes changes no value.
+    Document(Watched, Option<Arc<Vec<PartlyRead>>>, Vec<UnreadName>),
     Missing,
     Blank,
     /// The message of an error.
@@ -89,8 +94,8 @@ enum Report {
 
 impl Report {
     fn of(document: Arc<RawMap>) -> Self {
-        let partly_read = document.partly_read.clone();
-        Self::Document(Watched(document), partly_read)
+        let (partly_read, unread) = (document.partly_read.clone(), document.unread_names().to_vec());
+        Self::Document(Watched(document), partly_read, unread)
     }
 }
 
@@ -182,7 +187,7 @@ impl FileWatch {
             SeenContent::Document(raw) => Report::of(raw),
             SeenContent::Missing => Report::Missing,
         });
-        if let Some(Report::Document(seen, _)) = &seen {
+        if let Some(Report::Document(seen, ..)) = &seen {
             self.had_values = !seen.is_empty();
         }
         if let Ok(Some(document)) = &found {

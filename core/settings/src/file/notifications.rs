@@ -60,6 +60,8 @@ struct ResolvedPath {
     /// The directories that contain these names, with device and inode, to notice when a directory was replaced by
     /// another.
     directories: BTreeMap<PathBuf, (u64, u64)>,
+    /// Those of them that have secrets, each with what the names of its files begin with.
+    secret_folders: Vec<(PathBuf, String)>,
 }
 
 impl Notifications {
@@ -98,9 +100,7 @@ impl Notifications {
     /// signal mask.
     pub(super) fn watch_path(&self, file_state: &FileState) -> bool {
         let mut state = locked(&self.state);
-        // Watching this name also watches the directory of the secrets.
-        let link = self.secrets.as_ref().map(|_| file_state.file.join(DATA_LINK));
-        match self.update_watcher(&mut state.watched, link.as_ref().unwrap_or(&file_state.file)) {
+        match self.update_watcher(&mut state.watched, &file_state.file) {
             Ok(()) => true,
             Err(error) => {
                 state.watched = None;
@@ -113,43 +113,59 @@ impl Notifications {
     }
 
     fn update_watcher(&self, watched: &mut Option<ActiveWatcher>, file: &Path) -> io::Result<()> {
+        let mut result = Ok(());
         // After starting a watcher, resolve the path again: it may have changed before it was watched.
         for _ in 0..3 {
-            let resolved = ResolvedPath::new(file)?;
-            let is_current = |watched: &ActiveWatcher| {
-                watched.resolved == resolved && !watched.has_lost_directory.load(Ordering::Acquire)
+            result = match self.replace_outdated(watched, file) {
+                Ok(false) => return Ok(()),
+                Ok(true) => Ok(()),
+                // A rotation has just removed a directory.
+                Err(error) if error.kind() == io::ErrorKind::NotFound => Err(error),
+                Err(error) => return Err(error),
             };
-            if watched.as_ref().is_some_and(is_current) {
-                break;
-            }
-            *watched = Some(self.watch(resolved)?);
         }
-        Ok(())
+        result
+    }
+
+    /// Returns whether it has started another watcher.
+    fn replace_outdated(&self, watched: &mut Option<ActiveWatcher>, file: &Path) -> io::Result<bool> {
+        let resolved = ResolvedPath::new(file, self.secrets.as_deref())?;
+        let is_current = |watched: &ActiveWatcher| {
+            watched.resolved == resolved && !watched.has_lost_directory.load(Ordering::Acquire)
+        };
+        if watched.as_ref().is_some_and(is_current) {
+            return Ok(false);
+        }
+        *watched = Some(self.watch(resolved)?);
+        Ok(true)
     }
 
     fn watch(&self, resolved: ResolvedPath) -> io::Result<ActiveWatcher> {
         let has_lost_directory = Arc::new(AtomicBool::new(false));
         let (changed, names) = (Arc::clone(&self.changed), resolved.names.clone());
         let writer = Arc::clone(&self.writer);
-        let secrets = self.secrets.clone();
-        let is_ours = move |path: &Path| {
-            let is_secret = |secrets: &Arc<Secrets>| {
-                names.contains(&path.with_file_name(DATA_LINK))
-                    && path.file_name().is_some_and(|name| secrets.reads(&name.to_string_lossy()))
-            };
-            names.contains(path) || secrets.as_ref().is_some_and(is_secret)
+        let (secrets, folders) = (self.secrets.clone(), resolved.secret_folders.clone());
+        // None unless the path is in a folder of secrets.
+        let is_read_secret = move |path: &Path| {
+            let name = Some(path.file_name()?.to_string_lossy()).filter(|name| !name.starts_with('.'))?;
+            let (secrets, folders) = (secrets.as_ref()?, folders.iter().filter(|it| path.parent() == Some(&it.0)));
+            folders.map(|(_, above)| secrets.reads(&format!("{above}{name}"))).max()
         };
         // Weak, so that the end of a watcher that was replaced causes no read.
         let lost = Arc::downgrade(&has_lost_directory);
         let directories: Vec<_> = resolved.directories.keys().map(PathBuf::as_path).collect();
         let watcher = Watcher::start(&directories, move |event| match (event, lost.upgrade()) {
-            (Event::Entry(path, action), _) if is_ours(path) => {
+            (Event::Entry(path, action), _) if names.contains(path) || is_read_secret(path) == Some(true) => {
                 let mut writer = locked(&writer);
                 writer.note(action);
                 // Reads include our own. They only change for how long a writer is waited for.
                 if writer.is_unfinished || !matches!(action, Action::Opened | Action::ClosedByReader) {
                     changed.notify_one();
                 }
+            }
+            // It may be a new folder, or a file that needs a warning. Nobody waits for its writer.
+            (Event::Entry(path, Action::Finished | Action::Changed), _) if is_read_secret(path).is_some() => {
+                changed.notify_one();
             }
             (Event::Lost, Some(lost)) => {
                 // Its close may be among the dropped events.
@@ -164,13 +180,26 @@ impl Notifications {
 }
 
 impl ResolvedPath {
-    fn new(file: &Path) -> io::Result<Self> {
-        let names = links::paths_to_watch(file);
+    /// With `secrets`, `file` is their directory.
+    fn new(file: &Path, secrets: Option<&Secrets>) -> io::Result<Self> {
+        let (mut names, mut secret_folders) = (BTreeSet::new(), Vec::new());
+        match secrets.map(Secrets::folders) {
+            None => names = links::paths_to_watch(file),
+            Some(folders) => {
+                for above in [String::new()].into_iter().chain(folders.into_iter().map(|name| name + "/")) {
+                    let folder = file.join(&above);
+                    // Watching this name also watches the folder.
+                    names.extend(links::paths_to_watch(&folder.join(DATA_LINK)));
+                    // It fails for a folder that is missing, whose name is watched then.
+                    secret_folders.extend(fs::canonicalize(folder).ok().map(|folder| (folder, above)));
+                }
+            }
+        }
         let mut directories = BTreeMap::new();
         for directory in names.iter().filter_map(|name| name.parent()) {
             let found = fs::metadata(directory)?;
             directories.insert(directory.to_path_buf(), (found.dev(), found.ino()));
         }
-        Ok(Self { names, directories })
+        Ok(Self { names, directories, secret_folders })
     }
 }

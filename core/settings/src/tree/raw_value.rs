@@ -20,6 +20,7 @@ use super::json;
 use super::letter_case::{Matching, normalize_name, resolve_key};
 use super::list_items::guess_origins;
 use super::path::{KeyIndex, Node, PathList, index};
+use super::unread_name::UnreadName;
 use super::value::{Map, Value};
 use super::value_kind::ValueKind;
 
@@ -66,6 +67,8 @@ pub struct RawMap {
     pub is_from_etcd: bool,
     /// In a whole document from etcd or a file, the values of which a part is not read.
     pub partly_read: Option<Arc<Vec<PartlyRead>>>,
+    /// In a whole layer of variables or secrets, the names that set nothing, or may not.
+    pub(crate) unread_names: Option<Arc<Vec<UnreadName>>>,
     /// Set if the map has taken the place of a lower layer's value that was neither null nor empty.
     pub(crate) replaces: Option<Replaced>,
     /// For a map that is one variant of a union.
@@ -293,6 +296,14 @@ impl RawMap {
     /// What is wrong with the first value of which a part is not read.
     pub(crate) fn first_unread(&self) -> Option<&str> {
         Some(&self.partly_read.as_ref()?.first()?.why)
+    }
+
+    pub(crate) fn unread_names(&self) -> &[UnreadName] {
+        self.unread_names.as_deref().map_or(&[], Vec::as_slice)
+    }
+
+    pub(crate) fn set_unread_names(&mut self, names: Vec<UnreadName>) {
+        self.unread_names = (!names.is_empty()).then(|| Arc::new(names));
     }
 
     fn has_merge_notes(&self) -> bool {

@@ -31,6 +31,17 @@ fn a_mistake_is_named_by_its_place_without_the_value() {
 }
 
 #[test]
+fn only_the_key_of_a_comment_may_be_repeated() {
+    let twice = |key: &str| read(&format!(r#"{{"{key}": "a", "port": 1, "{key}": "b"}}"#));
+    for key in ["//", "#", "_", "__", "_comment", "$comment", "__Comment__", "//comment"] {
+        assert_eq!(twice(key).unwrap().get(key).unwrap().as_str(), Some("b"), "{key}");
+    }
+    for key in ["", "/", "$", "comment", "/api", "#general", "_id"] {
+        assert!(twice(key).unwrap_err().what.contains("twice"), "{key}");
+    }
+}
+
+#[test]
 fn a_text_past_the_limits_is_refused() {
     let nested = |lists: usize| format!("{{\"a\": {}{}}}", "[".repeat(lists), "]".repeat(lists));
     assert!(read(&nested(MAX_DEPTH - 1)).is_ok());

@@ -10,10 +10,11 @@ use crate::patch::Patch;
 impl<V: Clone + Send + Sync + 'static> SharedState<V> {
     /// Saves the document only if nothing is stored, if the source supports that condition.
     pub(super) async fn save_new(&self, document: &Document) -> Result<i64> {
-        match self.settings().sources[0].save_if(document, 0).await {
+        let saved = match self.settings().sources[0].save_if(document, 0).await {
             Err(error) if error.kind() == ErrorKind::Unsupported => self.settings().sources[0].save(document).await,
             saved => saved,
-        }
+        };
+        saved.map_err(|error| self.mask_error_of(0, error))
     }
 
     /// Saves the result of a patch, and returns it. Conflict if another document is stored by now.
@@ -41,6 +42,6 @@ impl<V: Clone + Send + Sync + 'static> SharedState<V> {
             Some(0) => self.settings().sources[0].save(&document).await,
             Some(revision) => self.settings().sources[0].save_if(&document, revision).await,
         };
-        saved.map(|revision| document.with_revision(revision))
+        saved.map(|revision| document.with_revision(revision)).map_err(|error| self.mask_error_of(0, error))
     }
 }

@@ -122,6 +122,7 @@ impl<V: Clone + Send + Sync + 'static> Watch<V> {
                 }
             };
             let (source, _) = self.sources[watch_index];
+            let change = change.map_err(|error| self.shared.mask_error_of(source, error));
             let is_missing = matches!(&change, Ok(change) if change.document.is_none());
             if is_missing && !self.shared.layers().sources()[source].has_answered() {
                 self.first_loads.add(source);
@@ -183,11 +184,12 @@ impl<V: Clone + Send + Sync + 'static> Watch<V> {
         if merged == active.merged && !has_unread_text {
             // The same values may come from other layers.
             let stack = self.shared.stack(&layers, &layers.base());
-            layers.set_active_stack(stack);
+            layers.set_active_stack(stack.clone());
             layers.mark_applied();
             drop(layers);
             // A new line may have changed nothing because of a mistake.
             self.shared.warn_of_file_mistakes(&documents, &active);
+            self.shared.warn_of_unread_names(&stack, &merged);
             // The document that was refused is no longer stored.
             if self.offered.take().is_some() {
                 self.shared.layers().clear_config_refused_problem();

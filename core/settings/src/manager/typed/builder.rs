@@ -31,11 +31,6 @@ impl<T: DeserializeOwned + Send + Sync + 'static> Manager<T> {
     /// `#[serde(default)]`, aliases, enums and `Option` mean what they mean to serde. Nothing is saved, except by
     /// [`set`](Self::set) and [`unset`](Self::unset). There are no flags, and no `update`.
     ///
-    /// # Variables
-    /// With [`environment`](Self::environment), each field has a variable, also in a section that no other layer has:
-    /// `BILLING_DATABASE_MAX_CONNECTIONS`. `__` always separates two names. If a name fits two fields, the one with the
-    /// longer first name gets it. The keys of maps are in lower case, unless a lower layer has another spelling.
-    ///
     /// # Where serde buffers values
     /// serde does not show the fields inside `#[serde(flatten)]`, `serde_json::Value`, or tagged and untagged enums.
     /// So there:
@@ -148,14 +143,14 @@ impl<T: DeserializeOwned + Send + Sync + 'static, State> Manager<T, State> {
     }
 
     /// Sets whether environment variables are used, for example `BILLING_SERVER_PORT` for the field `server.port` of
-    /// `billing`. Default: false. They can set the fields that the defaults contain, or [without
-    /// defaults](Manager::without_defaults) all fields; a warning names the others. An
-    /// empty variable counts as unset. Lists and maps are written in YAML: `[a, b]`. Each [`read`](Manager::read) reads
-    /// the variables again.
+    /// `billing`. Default: false. They can set each field, also in a section that no other layer has, and each entry of
+    /// a map; if `T` is a generic map, the values of the defaults. A warning names the others. An empty variable counts
+    /// as unset. Lists and maps are written in YAML: `[a, b]`. Each [`read`](Manager::read) reads the variables again.
     ///
-    /// The variable for `maxConns` is `BILLING_MAX_CONNS`. A single integer in a variable or a flag is decimal: `0644`
-    /// is 644. A value of the wrong type is an error that names the variable. The defaults do not contain fields with
-    /// `skip_serializing_if`, or further entries of maps.
+    /// `_` or `__` separates the levels. The variable for `maxConns` is `BILLING_MAX_CONNS`. A single integer in a
+    /// variable or a flag is decimal: `0644` is 644. A value of the wrong type is an error that names the variable.
+    /// Where [serde buffers values](Manager::without_defaults), a name that the defaults lack must follow `__`. See
+    /// "Names of variables and secrets" in `docs/reference/file-rules.md`.
     pub fn environment(self, environment: bool) -> Self {
         self.set_up(|setup| setup.environment = environment)
     }
