@@ -14,7 +14,7 @@ from pathlib import Path
 
 import pytest
 
-from gocore_etcd import Client, Descriptor, EtcdError, TlsConfig, config
+from gocore_etcd import Client, Descriptor, EtcdError, FileSource, TlsConfig, config
 from gocore_etcd.testing import Etcd
 from gocore_etcd.testing._member import Member, find_etcd
 from support.helpers import enable_auth, post, reserved_port
@@ -227,6 +227,12 @@ def test_my_change_is_refused(client, billing_manager, expect_quotes):
 def test_my_environment_variable_is_ignored(billing_manager, monkeypatch, expect_quotes):
     monkeypatch.setenv("BILLING_PROT", "9090")
     billing_manager(environment=True).read()
+    expect_quotes()
+
+
+def test_my_secret_is_not_read(tmp_path, expect_quotes):
+    (tmp_path / "db_pasword").write_text("hush")
+    config.Manager("billing", {"db": {"password": ""}}, overlays=[FileSource.secrets(tmp_path)]).read()
     expect_quotes()
 
 
