@@ -34,6 +34,13 @@ pub fn typed_at<T: DeserializeOwned>(document: &Document, path: &str) -> Result<
     de::read(raw_at(document, path)?).map_err(|error| malformed(error.to_string()))
 }
 
+impl RawValue {
+    /// Converts it by the rules of [`Document::to`]. None if it does not fit the type.
+    pub fn to<T: DeserializeOwned>(&self) -> Option<T> {
+        de::read(self).ok()
+    }
+}
+
 impl Document {
     /// The value at a dotted path such as `server.port`, without regard to case. The value may be a whole map.
     ///
