@@ -240,7 +240,7 @@ fn key_from_parts(
 /// INVALID_ARGUMENT; DEADLINE_EXCEEDED if not everything could be released in time, or if a callback still runs. In the
 /// first case this has still waited for the callbacks, releasing continues in the background, and what is not
 /// released ends with its TTL. DEADLINE_EXCEEDED also if queued writes of keys were not sent although etcd was
-/// answering; only the first call reports them.
+/// answering, or if `_async` writes of a manager may not be stored; only the first call reports them.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_client_close(
     client: *mut gocore_etcd_client,

@@ -2,10 +2,10 @@
 
 use std::time::Duration;
 
-use gocore_etcd_tests::{Agent, Proxy, Server};
+use gocore_etcd_tests::{Agent, Proxy, Server, repeat_if_stalled};
 use serde_json::json;
 
-use crate::fixtures::compile;
+use crate::fixtures::{compile, run};
 
 #[tokio::test]
 async fn each_async_call_of_a_manager_does_what_its_blocking_form_does() {
@@ -23,6 +23,18 @@ async fn each_async_call_of_a_manager_does_what_its_blocking_form_does() {
         program.send(&json!({})).expect("it runs");
     }
     assert!(program.wait(TIMEOUT).await.success(), "{}", program.last_lines());
+}
+
+/// The writes must fit into the time for which closing waits.
+#[tokio::test]
+async fn closing_stores_the_accepted_writes_of_a_manager_or_fails() {
+    let program = compile("manager_close.c");
+    repeat_if_stalled(async |stalls| {
+        let server = Server::plain().await;
+        stalls.watch(&server);
+        run(program.clone(), vec![server.endpoint()]).await;
+    })
+    .await;
 }
 
 #[test]

@@ -5,7 +5,9 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use gocore_etcd_core::bridge::new_error;
 use gocore_etcd_core::config::engine::Assignment;
-use gocore_etcd_core::{ErrorKind, Result};
+use gocore_etcd_core::{Error, ErrorKind, Result};
+
+const OVERTAKEN: &str = "not stored: a later blocking call has set or unset this path";
 
 /// Those of one manager. Clones share them.
 #[derive(Clone, Default)]
@@ -74,12 +76,14 @@ impl Queued {
     pub(super) fn check(&self) -> Result<()> {
         match self.all.lock().open.contains_key(&self.number) {
             true => Ok(()),
-            false => {
-                let why = "not stored: a later blocking call has set or unset this path";
-                Err(new_error(ErrorKind::Conflict, self.op, why).with_retryable(false))
-            }
+            false => Err(new_error(ErrorKind::Conflict, self.op, OVERTAKEN).with_retryable(false)),
         }
     }
+}
+
+/// Whether this is the error of [`Queued::check`], and not a conflict with the saves of other clients.
+pub(super) fn is_overtaken(error: &Error) -> bool {
+    error.kind() == ErrorKind::Conflict && error.to_string().contains(OVERTAKEN)
 }
 
 impl Drop for Queued {

@@ -253,7 +253,8 @@ static void test_closed(void)
     start_calls(GOCORE_ETCD_WAIT_FOREVER);
     /* Lets the blocking calls begin. One that begins later has the same result. */
     usleep(100000);
-    EXPECT(OK, gocore_etcd_client_close(client, LONG_TIMEOUT_MS, &err));
+    /* The _async writes are not stored. */
+    EXPECT(DEADLINE_EXCEEDED, gocore_etcd_client_close(client, LONG_TIMEOUT_MS, &err));
     check_results(GOCORE_ETCD_STATUS_CLOSED);
     tell_test("restore");
     check_stored_and_later_changes(false);

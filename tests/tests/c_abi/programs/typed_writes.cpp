@@ -254,6 +254,28 @@ static void test_set_of_a_struct(const etcd::Client &client)
     CHECK(shop.stores(R"({"db":{"host":"c"},"replicas":[{"host":"r"}]})"));
 }
 
+/// The manager is destroyed before its write is validated.
+static void test_only_the_programs_validator_ends_with_its_manager(etcd::Config config)
+{
+    config.dispatch = true;
+    const auto client = etcd::Client::connect(config);
+    const auto source = client.config_source("destroyed");
+    etcd::ConfigManagerSettings settings;
+    settings.source = &source;
+    using Manager = etcd::TypedConfigManager<Shop>;
+    const auto is_stored = [&](const char *timeout, const Manager::Validate &validate) {
+        std::optional<bool> stored;
+        const auto done = [&](const etcd::Error &error) { stored = !error; };
+        Manager::create(settings, validate).set_async("db.timeout", timeout, {}, done);
+        while (!stored)
+            client.dispatch(0, 60s);
+        return *stored;
+    };
+    CHECK(is_stored("1s", {}));
+    CHECK(!is_stored("soon", {}));
+    CHECK(!is_stored("2s", [](const Shop &) { return ""; }));
+}
+
 int main(int argc, char **argv)
 {
     setenv("POD_NAMESPACE", "shop", 1);
@@ -269,4 +291,5 @@ int main(int argc, char **argv)
     test_only_an_update_of_json_replaces_an_ambiguous_list(client);
     test_concurrent_updates_lose_nothing(client);
     test_set_of_a_struct(client);
+    test_only_the_programs_validator_ends_with_its_manager(config);
 }
