@@ -38,17 +38,37 @@ impl Clang {
         llvm.find_map(|entry| Some(entry.path().join(path)).filter(|path| path.exists()))
     }
 
+    fn libraries(&self) -> PathBuf {
+        self.tree.join(format!("usr/lib/{ARCH}-linux-gnu"))
+    }
+
+    /// The compiler, with our headers and the system's libstdc++.
+    pub(crate) fn command(&self) -> Command {
+        let mut clang = Command::new(self.unpacked("bin/clang++").unwrap_or_else(|| "clang++".into()));
+        clang.env("LD_LIBRARY_PATH", self.libraries()).args(STRICT).arg("-I").arg(root().join("include"));
+        clang
+    }
+
+    pub(crate) fn command_with_libcxx(&self) -> Command {
+        let mut clang = self.command();
+        clang.arg("-stdlib=libc++");
+        if let Some(headers) = self.unpacked("include/c++/v1") {
+            // Without linking, `-stdlib` then has no effect, and clang would warn of that.
+            clang.args(["-Wno-unused-command-line-argument", "-nostdinc++", "-isystem"]).arg(headers);
+        }
+        clang
+    }
+
     /// Compiles a file of the repository with these further arguments, and returns the path of the result.
     pub(crate) fn compile(&self, source: &str, args: &[&str]) -> PathBuf {
         let source = root().join(source);
-        let libraries = self.tree.join(format!("usr/lib/{ARCH}-linux-gnu"));
-        let mut clang = Command::new(self.unpacked("bin/clang++").unwrap_or_else(|| "clang++".into()));
-        clang.env("LD_LIBRARY_PATH", &libraries);
-        clang.args(["-std=c++17", "-stdlib=libc++", "-pthread"]).args(STRICT).arg("-I").arg(root().join("include"));
-        if let Some(headers) = self.unpacked("include/c++/v1") {
-            clang.args(["-nostdinc++", "-isystem"]).arg(headers);
-        }
-        clang.arg(&source).args(args).args(["-lgocore_etcd", "-Wl,--disable-new-dtags"]);
+        let libraries = self.libraries();
+        let mut clang = self.command_with_libcxx();
+        clang
+            .args(["-std=c++17", "-pthread"])
+            .arg(&source)
+            .args(args)
+            .args(["-lgocore_etcd", "-Wl,--disable-new-dtags"]);
         Library::linked(library(), programs_dir()).expect("links");
         for dir in [programs_dir(), &libraries].into_iter().chain(self.unpacked("lib").as_deref()) {
             clang.arg("-L").arg(dir).arg(format!("-Wl,-rpath,{}", dir.display()));

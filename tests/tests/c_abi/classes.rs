@@ -440,8 +440,10 @@ fn each_throwing_function_has_a_form_with_an_error_last_which_is_noexcept() {
 const CPP_FORM_PENDING: [&str; 0] = [];
 
 /// C functions that need no C++ form. In C++, results are copies with the metadata in a map,
-/// and the next page is a range. To pick an instance, C++ uses the C function that reports errors.
+/// and the next page is a range. To pick an instance, C++ uses the C function that reports errors. Its structs of
+/// settings need no table.
 const WITHOUT_CPP_FORM: &[&str] = &[
+    "gocore_etcd_config_snapshot_struct",
     "gocore_etcd_instance_clone",
     "gocore_etcd_instance_metadata",
     "gocore_etcd_instance_listing_clone",

@@ -119,6 +119,7 @@ fn everything_is_installed_where_the_tools_look_for_it() {
         "include/gocore_etcd.h",
         "include/gocore_etcd.hpp",
         "include/gocore_etcd_cdef.h",
+        "include/gocore_etcd_fields.h",
         "include/gocore_etcd/lock.hpp",
         "include/gocore_etcd/lock/job.hpp",
     ];

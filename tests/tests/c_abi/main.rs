@@ -21,4 +21,5 @@ mod misuse;
 mod parse;
 mod programs;
 mod readme;
+mod structs;
 mod tsan;

@@ -185,7 +185,7 @@ async fn a_panic_inside_is_a_status_and_the_process_continues() {
 pub(crate) fn memory_checked_programs() -> Vec<&'static str> {
     let mut programs =
         vec!["connect.c", "kv.c", "ranges.c", "watch.c", "lease.c", "lock.c", "election.c", "candidacy.c"];
-    programs.push("config_writes.c");
+    programs.extend(["config_writes.c", "struct_settings.c"]);
     programs.extend(["election_run.c", "registry.c", "discovery.c", "config_source.c", "config_manager.c"]);
     programs.extend(["callbacks.c", "dispatch.c", "manager_async.c", "steering.c", "stopping.c"]);
     if has_cplusplus() {

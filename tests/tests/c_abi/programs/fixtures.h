@@ -295,6 +295,14 @@ static inline gocore_etcd_config_history *a_config_history(gocore_etcd_client *c
     return history;
 }
 
+static inline void valid_config_field(gocore_etcd_config_field *field, char **argv)
+{
+    (void)argv;
+    field->kind = GOCORE_ETCD_ROW_BOOL;
+    field->name = "misuse";
+    field->owner_size = field->size = sizeof(bool);
+}
+
 static inline gocore_etcd_config_manager *a_config_manager(gocore_etcd_client *client)
 {
     gocore_etcd_config_manager_settings settings = GOCORE_ETCD_CONFIG_MANAGER_SETTINGS_INIT;
