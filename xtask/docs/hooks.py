@@ -42,7 +42,7 @@ def on_config(config: MkDocsConfig) -> None:
     headers = ROOT / "include"
     _references[:] = [
         python.read(ROOT / "python"),
-        c.read(headers / "gocore_etcd.h"),
+        c.read(headers / "gocore_etcd.h", headers / "gocore_etcd_fields.h"),
         cpp.read(headers / "gocore_etcd.hpp"),
         Reference("Rust", "rust", source="core/src/lib.rs", pages={"index.md": ("Rust", RUST_PAGE)}),
         command_line.read(Path(config.extra["program"])),

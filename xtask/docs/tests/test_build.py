@@ -58,6 +58,14 @@ def test_a_c_function_links_to_the_section_of_the_opening_comment_that_it_names(
     assert "See [Calls with a callback](index.md#calls-with-a-callback)." in page
 
 
+def test_a_further_c_header_adds_its_public_macros_to_a_topic(write):
+    section = "/* Title */\n\n/* ==============\n * {}\n *\n * Locks.\n */\n\n"
+    macros = "/* Takes one. */\n#define TAKE(name) TAKE_(name, 1)\n\n#define TAKE_(name, count) count\n"
+    reference = c.read(write("a.h", section.format("Lock")), write("b.h", section.format("Lock: macros") + macros))
+    assert (reference.items, reference.undocumented) == ({"TAKE": "lock.md"}, [])
+    assert "```c\n#define TAKE(name)\n```\n\nTakes one." in reference.pages["lock.md"][1]
+
+
 def test_cpp_overloads_share_one_text_and_a_function_without_any_is_reported(write):
     header = """
         // Title
