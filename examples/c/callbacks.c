@@ -13,6 +13,7 @@
  * but a port that was set in etcd hides that of the file until you unset it. */
 
 #include <gocore_etcd.h>
+#include <gocore_etcd_fields.h>
 
 #include <stdio.h>
 #include <string.h>
@@ -87,21 +88,21 @@ static void print_instances(gocore_etcd_client *client, FILE *out)
     gocore_etcd_subscription_free(watch);
 }
 
+struct billing {
+    uint16_t port;
+};
+static const gocore_etcd_config_field BILLING_FIELDS[] = {GOCORE_ETCD_SETTING(struct billing, port, "8080")};
+
 static void on_settings(void *user_data, const char *old_json, const char *new_json)
 {
     gocore_etcd_config_snapshot *before = gocore_etcd_config_snapshot_received_old();
     gocore_etcd_config_snapshot *now = gocore_etcd_config_snapshot_received();
-    gocore_etcd_error *error;
-    int64_t old_port, new_port;
+    const struct billing *old_settings = gocore_etcd_config_snapshot_struct(before);
+    const struct billing *new_settings = gocore_etcd_config_snapshot_struct(now);
 
     (void)old_json;
     (void)new_json;
-    if (gocore_etcd_config_snapshot_get_int(before, "port", &old_port, &error) == GOCORE_ETCD_STATUS_OK &&
-        gocore_etcd_config_snapshot_get_int(now, "port", &new_port, &error) == GOCORE_ETCD_STATUS_OK)
-        fprintf(user_data, "the port was %lld, and is now %lld\n", (long long)old_port, (long long)new_port);
-    else
-        fprintf(stderr, "%s\n", gocore_etcd_error_message(error));
-    gocore_etcd_error_free(error);
+    fprintf(user_data, "the port was %d, and is now %d\n", old_settings->port, new_settings->port);
     gocore_etcd_config_snapshot_free(before);
     gocore_etcd_config_snapshot_free(now);
 }
@@ -118,7 +119,8 @@ static void print_settings(gocore_etcd_client *client, FILE *out)
     status = gocore_etcd_config_source_open(client, "billing", /* options */ NULL, &etcd, &error);
     const gocore_etcd_config_source *overlays[] = {etcd};
     settings.name = "billing";
-    settings.defaults = "{\"port\": 8080}";
+    settings.fields = BILLING_FIELDS;
+    settings.fields_len = sizeof BILLING_FIELDS / sizeof BILLING_FIELDS[0];
     settings.overlays = overlays;
     settings.overlays_len = 1;
     if (status == GOCORE_ETCD_STATUS_OK)
