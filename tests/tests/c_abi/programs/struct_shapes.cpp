@@ -33,6 +33,6 @@ struct Settings : Common {
 int port_after_an_update()
 {
     const auto manager = gocore::etcd::TypedConfigManager<Settings>::create({"shop"});
-    manager.update([](Settings &settings) { settings.tls.emplace(); });
+    manager.update([](Settings &settings) { settings.tls = Settings::Tls{}; });
     return manager.get()->tls->port;
 }
