@@ -55,8 +55,8 @@ inline constexpr bool has_conversion<T, std::void_t<decltype(SettingConversion<T
     true;
 template <typename T> using Converted = std::decay_t<decltype(SettingConversion<T>::write(std::declval<const T &>()))>;
 
-/// Not std::is_default_constructible: for a nested struct, std::optional asks that while the outer struct is incomplete,
-/// and clang keeps the answer.
+/// Not std::is_default_constructible: for a nested struct, std::optional asks that while the outer struct is
+/// incomplete, and clang keeps the answer.
 template <typename T, typename = void> inline constexpr bool has_default_constructor = false;
 template <typename T> inline constexpr bool has_default_constructor<T, std::void_t<decltype(T())>> = true;
 
