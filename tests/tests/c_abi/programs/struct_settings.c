@@ -191,6 +191,54 @@ static void test_variables_and_flags_set_members(void)
     gocore_etcd_config_snapshot_free(snapshot);
 }
 
+static void test_variables_and_secrets_find_nested_and_required_members_and_entries(void)
+{
+    static const char *const variables[][2] = {
+        {"SHOP_SERVER__PORT", "2000"},
+        {"SHOP_DATABASES_MAIN_WEIGHT", "5"},
+        {"SHOP_DATABASES__NEW_ONE__USER", "007"},
+        {"SHOP_DATABASES__NEW_ONE__LEVEL", "off"},
+    };
+    static const char *const secrets[][2] = {{"token", "0123"}, {"shop_server_host", "1.10"}, {"databases_main_user", "no"}};
+    gocore_etcd_config_manager_settings settings = shop_settings();
+    const gocore_etcd_config_source *overlays[1];
+    gocore_etcd_config_source *mounted;
+    gocore_etcd_config_manager *manager;
+    gocore_etcd_config_snapshot *snapshot;
+    const struct shop *shop;
+    char mount[200], paths[LEN(secrets)][300];
+
+    fresh_directory(mount);
+    for (size_t n = 0; n < LEN(secrets); n++) {
+        FILE *file;
+        snprintf(paths[n], sizeof paths[n], "%s/%s", mount, secrets[n][0]);
+        file = fopen(paths[n], "w");
+        CHECK(file != NULL && fputs(secrets[n][1], file) >= 0 && fclose(file) == 0);
+    }
+    for (size_t n = 0; n < LEN(variables); n++)
+        setenv(variables[n][0], variables[n][1], 1);
+    write_file(directory, "shop", "databases: {main: {level: very_loud}}");
+    EXPECT(OK, gocore_etcd_config_source_open_secrets(mount, &mounted, &err));
+    overlays[0] = mounted;
+    settings.overlays = overlays;
+    settings.overlays_len = 1;
+    EXPECT(OK, gocore_etcd_config_manager_new(&settings, NULL, NULL, NULL, &manager, &err));
+    gocore_etcd_config_source_free(mounted);
+    snapshot = read_and_free(manager);
+
+    shop = gocore_etcd_config_snapshot_struct(snapshot);
+    CHECK(SAME(shop->token, "0123") && SAME(shop->server.host, "1.10") && shop->server.port == 2000);
+    CHECK(shop->databases_len == 2 && SAME(shop->databases[0].user, "no") && shop->databases[0].weight == 5);
+    CHECK(shop->databases[0].level == LOUD && shop->databases[1].level == OFF);
+    CHECK(SAME(shop->databases[1].name, "new_one") && SAME(shop->databases[1].user, "007"));
+    gocore_etcd_config_snapshot_free(snapshot);
+    for (size_t n = 0; n < LEN(variables); n++)
+        unsetenv(variables[n][0]);
+    for (size_t n = 0; n < LEN(secrets); n++)
+        remove(paths[n]);
+    CHECK(rmdir(mount) == 0);
+}
+
 static void test_a_value_that_does_not_fit_is_refused_with_its_path(void)
 {
     static const struct {
@@ -405,6 +453,7 @@ int main(int argc, char **argv)
     test_defaults_fill_the_struct();
     test_stored_values_arrive_as_written_also_after_an_update();
     test_variables_and_flags_set_members();
+    test_variables_and_secrets_find_nested_and_required_members_and_entries();
     test_a_value_that_does_not_fit_is_refused_with_its_path();
     test_callbacks_receive_structs_and_snapshots_share_them();
     test_the_table_checks_writes_to_etcd_without_a_dispatch(argv);
