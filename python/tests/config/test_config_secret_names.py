@@ -119,7 +119,7 @@ def test_a_secret_that_resembles_a_setting_gets_one_warning(mount, caplog, name,
     assert warning.startswith(f'the secret "{name.partition("/")[0]}" is not read')
 
 
-def test_a_broken_link_is_named_also_if_the_start_fails_without_it(mount, caplog, tmp_path):
+def test_a_broken_link_is_named_also_if_the_start_fails_without_it(mount, caplog, tmp_path, until):
     @dataclass
     class Required:
         token: str
@@ -129,7 +129,8 @@ def test_a_broken_link_is_named_also_if_the_start_fails_without_it(mount, caplog
     (tmp_path / "secrets/token").symlink_to("nowhere")
     with pytest.raises(MalformedError):
         manager.read()
-    assert '"token" is not read; it is a broken link' in caplog.text
+    # Only a call that succeeds waits for the log.
+    until(lambda: '"token" is not read; it is a broken link' in caplog.text)
     assert '"pasword" is not read; no secret sets "password"' in caplog.text
 
 
