@@ -79,9 +79,10 @@ pub extern "C" fn gocore_etcd_config_source_open_path(
 /// Opens a directory in which each file is one secret, such as /run/secrets. `*source` is its source, for the
 /// `overlays` of a manager. Reads nothing yet. Saving fails with READ_ONLY.
 ///
-/// A file is named and read like the variable of its default without the prefix, in any letter case: db_password,
-/// db.password or DB-PASSWORD. Other files are not opened. A value of one line loses its line break. Without a manager,
-/// the document has each file as a string under its name. See "Mounted secrets" in docs/files.md.
+/// A file is named and read like the variable of its setting, in any letter case. The prefix and .txt are optional:
+/// db_password, db.password, dbPassword.txt or db/password. Other files are not opened. A value of one line loses its
+/// line break. Without a manager, the document has each file as a string under its name, and no folders. See "Mounted
+/// secrets" in docs/files.md.
 ///
 /// Ownership: the caller frees `*source` and `*err`. Threads: any; never waits. Errors: INVALID_ARGUMENT;
 /// RESOURCE_EXHAUSTED if the system provides no thread.

@@ -5,6 +5,8 @@
 
 #include <filesystem>
 #include <fstream>
+#include <map>
+#include <stdexcept>
 
 #include <unistd.h>
 
@@ -146,6 +148,55 @@ static void test_path_and_secrets()
     std::filesystem::remove_all(directory);
 }
 
+struct Login {
+    std::string user, password;
+    GOCORE_ETCD_FIELDS(user, password)
+};
+
+struct Shop {
+    std::map<std::string, Login> db;
+    std::map<std::string, bool> features;
+    std::map<std::string, int> limits;
+    int _port = 1;
+    bool debug = false;
+    GOCORE_ETCD_FIELDS(db, features, limits, _port, debug)
+};
+
+static void test_secrets_and_variables_reach_the_entries_of_maps_and_are_masked()
+{
+    const auto directory = std::filesystem::temp_directory_path() / ("gocore-etcd-" + std::to_string(getpid()));
+    std::filesystem::create_directories(directory / "secrets");
+    std::ofstream(directory / "maps.yaml") << "{db: {main: {user: ann}}, port: 2, _debug: true}";
+    std::ofstream(directory / "secrets/db_main_password") << "hush-1";
+    std::ofstream(directory / "secrets/db_root_password") << "other";
+    setenv("MAPS_FEATURES_DARK", "false", 1);
+    setenv("MAPS_LIMITS__READ", "7", 1);
+    const auto secrets = etcd::ConfigSource::secrets((directory / "secrets").string());
+    etcd::ConfigManagerSettings settings;
+    settings.name = "maps";
+    settings.path = directory.string();
+    settings.overlays = {&secrets};
+    settings.environment = true;
+    const auto manager = etcd::TypedConfigManager<Shop>::create(settings);
+    manager.read();
+    const auto shop = manager.get();
+    CHECK(shop->db.size() == 1 && shop->db.at("main").password == "hush-1" && shop->_port == 2 && !shop->debug);
+    CHECK(!shop->features.at("dark") && shop->limits.at("read") == 7);
+
+    Recorder<std::string> messages;
+    auto log = etcd::subscribe_log(etcd::LogLevel::error,
+                                   [&](const etcd::LogRecord &record) { messages.add(std::string(record.message)); });
+    auto errors = manager.on_error([&](const etcd::Error &error) { messages.add(error.what()); });
+    auto changes = manager.on_change([](const Shop &old, const Shop &now) {
+        throw std::runtime_error("from " + old.db.at("main").password + " to " + now.db.at("main").password);
+    });
+    std::ofstream(directory / "secrets/db_main_password") << "hush-2";
+    manager.read();
+    for (const size_t number : {0U, 1U})
+        CHECK(messages.nth(number).find("from *** to ***") != std::string::npos);
+    std::filesystem::remove_all(directory);
+}
+
 /// With `lazy`, connecting does not wait for etcd. The requests report that etcd is unavailable.
 static void test_lazy_connect()
 {
@@ -167,6 +218,7 @@ int main(int argc, char **argv)
     CHECK(argc > 1);
     test_file_source();
     test_path_and_secrets();
+    test_secrets_and_variables_reach_the_entries_of_maps_and_are_masked();
     test_lazy_connect();
     auto client = etcd::Client::connect(config_of(argv));
     test_load_and_save(client);
