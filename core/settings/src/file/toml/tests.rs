@@ -57,6 +57,33 @@ fn a_value_keeps_the_style_of_the_one_that_it_replaces() {
 }
 
 #[test]
+fn a_date_is_bare_only_in_a_form_of_toml_1_0() {
+    assert_edit("a = 07:30:00\nb = 07:30:00\n", "{a: '08:00', b: '08:00:00'}", "a = \"08:00\"\nb = 08:00:00\n");
+    assert_edit("a = 2027-01-01\n", "{a: '2027-01-01T08:00+01:00'}", "a = \"2027-01-01T08:00+01:00\"\n");
+    assert_edit(
+        "l = [2027-01-01]\n",
+        "{l: [2027-01-01, 2027-05-01, soon]}",
+        "l = [2027-01-01, 2027-05-01, \"soon\"]\n",
+    );
+}
+
+#[test]
+fn control_characters_are_escaped_as_in_toml_1_0() {
+    let yaml = r#"{a: "\e[2J\x9b\u202e\n\x7f", "k\x9b": 1, "s\u202e": {b: "two\nlines"}}"#;
+    let expected = r#"a = "\u001b[2J\u009b\u202e\n\u007f"
+"k\u009b" = 1
+
+["s\u202e"]
+b = """
+two
+lines"""
+"#;
+    assert_eq!(write::document(&entries(yaml)), expected);
+    assert_eq!(RawValue::map(read(expected).unwrap()).value(), RawValue::map(entries(yaml)).value());
+    assert_edit("a = 'x'\n", r#"{a: "\u202e"}"#, "a = \"\\u202e\"\n");
+}
+
+#[test]
 fn dotted_keys_stay_in_their_order_and_spelling() {
     let text = "a.p = 1\nb.p = 1\n\"a\".q = 1\n";
     assert_edit(text, "{a: {p: 1, q: 2, r: {s: 1}}, b: {p: 1}}", "a.p = 1\nb.p = 1\n\"a\".q = 2\na.r = { s = 1 }\n");

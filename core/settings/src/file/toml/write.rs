@@ -5,6 +5,8 @@ use toml_edit::{Key, Value as Toml};
 use crate::tree::path::Node;
 use crate::tree::raw_value::{Entries, RawValue};
 use crate::tree::value::Value;
+use crate::yaml::json_string;
+use common::escape::escape;
 
 /// TOML has no `{}`, and a watch takes a blank file for a missing one.
 pub(super) const NO_VALUES: &str = "# no values\n";
@@ -42,7 +44,8 @@ fn body(path: &str, entries: &Entries) -> String {
 /// `path`, which is TOML and may be empty, with one more key.
 pub(super) fn joined(path: &str, key: &str) -> String {
     let dot = if path.is_empty() { "" } else { "." };
-    format!("{path}{dot}{}", Key::new(key))
+    let key = if has_control(key) { json_string(key) } else { Key::new(key).to_string() };
+    format!("{path}{dot}{key}")
 }
 
 /// `dotted.key = value`.
@@ -64,7 +67,17 @@ pub(super) fn inline(value: &RawValue) -> String {
             Value::Int(number) => number.to_string(),
             Value::Uint(number) => number.to_string(),
             Value::Float(number) => Toml::from(number).to_string(),
-            other => Toml::from(other.as_str().unwrap_or_default()).to_string(),
+            other => string(other.as_str().unwrap_or_default()),
         },
     }
+}
+
+/// A string of several lines keeps its line feeds. All escapes of JSON are those of TOML 1.0 too.
+fn string(text: &str) -> String {
+    if text.split('\n').any(has_control) { json_string(text) } else { Toml::from(text).to_string() }
+}
+
+/// Whether a terminal would interpret a part of the text.
+pub(super) fn has_control(text: &str) -> bool {
+    escape(text) != text
 }
