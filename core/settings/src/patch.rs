@@ -6,8 +6,8 @@ use std::sync::Arc;
 
 use super::edit::{Edit, OP as WRITE};
 use super::tree::flatten::{MAX_DEPTH, leaves_unchecked};
-use super::tree::letter_case::{Matching, NameRule, lower, resolve_key};
-use super::tree::path::{Node, Path, Step, index, value_at};
+use super::tree::letter_case::{Matching, NameRule, lower};
+use super::tree::path::{KeyIndex, Node, Path, Step, index, value_at};
 use super::tree::raw_value::{Entries, RawMap, RawValue};
 use super::tree::value::Value;
 use common::error::{Error, ErrorKind, Result};
@@ -126,7 +126,7 @@ impl RawMap {
             let start = lower(name) + ".";
             let is_dotted =
                 |(key, value): (&String, &RawValue)| value.entries().is_none() && lower(key).starts_with(&start);
-            self.entries_at(keys).is_some_and(|entries| entries.iter().any(is_dotted))
+            self.entries_at(keys).is_some_and(|entries| entries.starting_with(&start).any(is_dotted))
         };
         match (found, keys.split_last()) {
             (Some(RawValue::Scalar { .. }), Some((last, above))) if continues_key(above, last) => {
@@ -154,7 +154,7 @@ impl RawMap {
     pub(crate) fn check_brackets(&self, path: &Path, matching: impl NameRule) -> Result<(), String> {
         let (keys, new) = self.place(path, matching);
         let Some((Step { name, .. }, entries)) = new.0.first().zip(self.entries_at(&keys)) else { return Ok(()) };
-        match name.split_once('[').and_then(|(list, _)| resolve_key(list, entries)) {
+        match name.split_once('[').and_then(|(list, _)| KeyIndex::new().resolve(list, entries)) {
             Some((list, _)) => Err(format!("{name}: the brackets after {list} must contain an index from 0")),
             None => Ok(()),
         }

@@ -1,5 +1,6 @@
 use super::*;
 use crate::Document;
+use crate::tree::letter_case::NAMES_READ;
 
 fn document(yaml: &str) -> RawMap {
     (*Document::from_yaml(yaml).unwrap().raw()).clone()
@@ -73,4 +74,17 @@ fn a_value_or_an_item_is_removed() {
         assert_eq!(root.remove(&Path::parse(path), Matching::Case).is_some(), exists, "{path}");
     }
     assert_eq!(root, document("{Map: {}, list: [01, 03]}"));
+}
+
+#[test]
+fn the_work_of_many_insertions_is_linear() {
+    let names_read = |count: usize, pattern: &str| {
+        let mut root = document("m: {org.app: 1}");
+        NAMES_READ.set(0);
+        (0..count).for_each(|n| set(&mut root, &pattern.replace('#', &n.to_string())).unwrap());
+        NAMES_READ.get()
+    };
+    for pattern in ["t#", "m.Tenant_#", "m.Tenant-#.limit", "m.org.Web#", r#"m."Shop.t#".port"#, r#"m."A#[0]""#] {
+        assert!(names_read(1000, pattern) <= 12 * names_read(100, pattern), "{pattern}");
+    }
 }

@@ -1,7 +1,7 @@
 //! The entries of a map. Clones share them until one is changed, so a merge or an alias copies only what it changes.
 
 use std::borrow::Cow;
-use std::collections::{BTreeMap, HashMap, HashSet, btree_map};
+use std::collections::{BTreeMap, HashSet, btree_map};
 use std::ops::{Bound, Index};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU8, Ordering};
@@ -27,6 +27,18 @@ struct Shared {
     few: Vec<(String, RawValue)>,
     many: BTreeMap<String, RawValue>,
     derived: Derived,
+    /// Takes the place of `derived.spellings` once the map is changed after a search, and is kept up to date. Otherwise
+    /// searches and insertions in turn would take quadratic time.
+    updated_spellings: Option<Box<Spellings>>,
+}
+
+/// The keys of `many` that are not their own normalized name, by that name.
+type Spellings = BTreeMap<String, Vec<String>>;
+
+fn add_spelling(spellings: &mut Spellings, key: &str) {
+    if let Cow::Owned(name) = normalized(key) {
+        spellings.entry(name).or_insert_with(|| Vec::with_capacity(1)).push(key.to_owned());
+    }
 }
 
 /// What is computed from the entries when it is first needed. No thread waits for another, so a fork does no harm.
@@ -34,8 +46,7 @@ struct Shared {
 struct Derived {
     has_simple_keys: LazyBool,
     is_ordinary: LazyBool,
-    /// The keys of `many` that are not their own normalized name, by that name.
-    spellings: OnceBox<HashMap<String, Vec<String>>>,
+    spellings: OnceBox<Spellings>,
 }
 
 #[derive(Default)]
@@ -56,7 +67,7 @@ impl LazyBool {
 
 impl Clone for Shared {
     fn clone(&self) -> Self {
-        Self { few: self.few.clone(), many: self.many.clone(), derived: Derived::default() }
+        Self { few: self.few.clone(), many: self.many.clone(), ..Self::default() }
     }
 }
 
@@ -65,15 +76,13 @@ impl Shared {
         self.few.binary_search_by(|(other, _)| other.as_str().cmp(key))
     }
 
-    fn spellings(&self) -> &HashMap<String, Vec<String>> {
-        self.derived.spellings.get_or_init(|| {
-            let mut spellings = HashMap::<_, Vec<_>>::new();
-            for key in self.many.keys() {
-                if let Cow::Owned(name) = normalized(key) {
-                    spellings.entry(name).or_insert_with(|| Vec::with_capacity(1)).push(key.clone());
-                }
-            }
-            Box::new(spellings)
+    fn spellings(&self) -> &Spellings {
+        self.updated_spellings.as_deref().unwrap_or_else(|| {
+            self.derived.spellings.get_or_init(|| {
+                let mut spellings = Spellings::new();
+                self.many.keys().for_each(|key| add_spelling(&mut spellings, key));
+                Box::new(spellings)
+            })
         })
     }
 
@@ -149,6 +158,9 @@ impl Entries {
             }
             Err(_) => {
                 shared.many.extend(std::mem::take(&mut shared.few));
+                if let Some(spellings) = shared.updated_spellings.as_mut().filter(|_| !shared.many.contains_key(&key)) {
+                    add_spelling(spellings, &key);
+                }
                 shared.many.insert(key, value)
             }
         }
@@ -157,6 +169,7 @@ impl Entries {
     pub fn remove(&mut self, key: &str) -> Option<RawValue> {
         self.pair(key)?;
         let shared = self.make_mut();
+        shared.updated_spellings = None;
         match shared.position(key) {
             Ok(at) => Some(shared.few.remove(at).1),
             Err(_) => shared.many.remove(key),
@@ -165,6 +178,7 @@ impl Entries {
 
     pub fn retain(&mut self, mut keep: impl FnMut(&String, &mut RawValue) -> bool) {
         let shared = self.make_mut();
+        shared.updated_spellings = None;
         shared.few.retain_mut(|(key, value)| keep(key, value));
         shared.many.retain(keep);
     }
@@ -173,8 +187,31 @@ impl Entries {
 impl Entries {
     fn make_mut(&mut self) -> &mut Shared {
         let shared = Arc::make_mut(self.0.get_or_insert_default());
+        if let Some(spellings) = shared.derived.spellings.get() {
+            shared.updated_spellings = Some(Box::new(spellings.clone()));
+        }
         shared.derived = Derived::default();
         shared
+    }
+
+    /// The first key that is the same as `name`.
+    pub fn similar_key(&self, name: &str, matching: Matching) -> Option<&String> {
+        self.spellings(name)?.into_iter().map(|(key, _)| key).find(|key| matching.same(key, name))
+    }
+
+    /// At least the entries whose key begins with `start`, without regard to case, `_` and `-`.
+    pub(crate) fn starting_with(&self, start: &str) -> impl Iterator<Item = Pair<'_, RawValue>> + use<'_> {
+        let start = normalized(start).into_owned();
+        self.0.as_deref().into_iter().flat_map(move |shared| {
+            let from = (Bound::Included(start.as_str()), Bound::Unbounded);
+            let spellings = (!shared.many.is_empty()).then(|| shared.spellings().range::<str, _>(from));
+            let own = shared.many.range::<str, _>(from);
+            let (own_start, other_start) = (start.clone(), start.clone());
+            let others = spellings.into_iter().flatten().take_while(move |(name, _)| name.starts_with(&other_start));
+            let others = others.flat_map(|(_, keys)| keys).filter_map(|key| shared.many.get_key_value(key));
+            let few = shared.few.iter().map(|(key, value)| (key, value));
+            few.chain(own.take_while(move |(key, _)| key.starts_with(&own_start))).chain(others)
+        })
     }
 
     /// Whether both are clones of one map, and so equal.

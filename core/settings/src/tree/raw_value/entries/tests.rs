@@ -26,6 +26,8 @@ proptest! {
             prop_assert_eq!(entries.has_simple_keys(), names.len() == model.len());
             prop_assert!(!entries.has_simple_keys() || entries.only_spelling(key) == similar.first().copied());
             prop_assert_eq!(entries.spellings(key), Some(similar));
+            let found: HashSet<_> = entries.starting_with(key).map(|(key, _)| key).collect();
+            prop_assert!(model.keys().all(|it| found.contains(it) || !normalized(it).starts_with(&*normalized(key))));
         }
         let all = || steps.iter().enumerate().map(|(at, (key, _))| (key.clone(), number(at)));
         prop_assert!(Entries::from_iter(all()).into_iter().eq(BTreeMap::from_iter(all())));
