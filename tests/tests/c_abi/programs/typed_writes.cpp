@@ -176,7 +176,7 @@ static void test_an_update_stores_only_its_change(const etcd::Client &client)
     });
     CHECK(shop.stores(R"({"pool":12})"));
 
-    shop.source.save(R"({"other":1,"replicas":[{"host":"a","timeout":"2m","zone":"east"}],)"
+    shop.source.save(R"({"other":1,"replicas":[{"host":"a","timeout":"2m"},{"host":"c","zone":"east"}],)"
                      R"("tenants":{"north":{"owner":"sales"},"south":{"host":"s"}}})");
     std::promise<etcd::Error> ended;
     const auto change = [](auto &it) {
@@ -186,7 +186,7 @@ static void test_an_update_stores_only_its_change(const etcd::Client &client)
     };
     shop.manager.update_async(change, {}, [&](const etcd::Error &error) { ended.set_value(error); });
     CHECK(!ended.get_future().get());
-    const std::string changed = R"({"other":1,"replicas":[{"host":"b","timeout":"2m","zone":"east"}],)"
+    const std::string changed = R"({"other":1,"replicas":[{"host":"b","timeout":"2m"},{"host":"c","zone":"east"}],)"
                                 R"("tenants":{"north":{"host":"n","owner":"sales"}}})";
     CHECK(shop.stores(changed));
 
@@ -204,19 +204,21 @@ static void test_an_update_stores_only_its_change(const etcd::Client &client)
     CHECK(shop.source.load().json.find("zone") == std::string::npos);
 }
 
-static void test_only_an_update_of_json_replaces_an_ambiguous_list(const etcd::Client &client)
+static void test_an_item_without_a_name_inherits_no_unknown_field(const etcd::Client &client)
 {
     const Fixture<Shop> shop(client, "ambiguous", "SHOP");
     shop.source.save(R"({"replicas":[{"host":"a","zone":"east"}]})");
-    const auto replace = [](Shop &it) { it.replicas = {{"b", "", 1s}}; };
-    etcd::Error error;
-    CHECK(!shop.manager.update(replace, error) && says(error, "it is not clear where they belong"));
-    shop.manager.update([&](std::string_view) {
+    const auto replace = [](Shop &it) { it.replicas.at(0).host = "b"; };
+    const auto replace_in_json = [&](std::string_view) {
         Shop it = etcd::ConfigSnapshot::received().get<Shop>("");
         replace(it);
         return etcd::ConfigValue(it).to_json();
-    });
-    CHECK(shop.stores(R"({"replicas":[{"host":"b","password":"","timeout":"1s"}]})"));
+    };
+    etcd::Error error;
+    CHECK(!shop.manager.update(replace, error) && says(error, "which item is which"));
+    CHECK(!shop.manager.update(replace_in_json, error) && says(error, "which item is which"));
+    shop.manager.set("replicas.0.host", "b");
+    CHECK(shop.stores(R"({"replicas":[{"host":"b","zone":"east"}]})"));
 }
 
 static void test_concurrent_updates_lose_nothing(const etcd::Client &client)
@@ -242,7 +244,7 @@ static void test_set_of_a_struct(const etcd::Client &client)
     shop.manager.set("db", copy.db);
     copy.replicas.erase(copy.replicas.begin());
     shop.manager.set("replicas", copy.replicas);
-    CHECK(shop.stores(R"({"db":{"host":"b","pool":5,"timeout":"300s"},)"
+    CHECK(shop.stores(R"({"db":{"host":"b","pool":5},)"
                       R"("replicas":[{"host":"s","password":"","timeout":"30s","zone":2}]})"));
     etcd::Error error;
     CHECK(!shop.manager.set("tenants.east", copy.db, error) && says(error, "set it by its own path"));
@@ -288,7 +290,7 @@ int main(int argc, char **argv)
     const auto client = etcd::Client::connect(config);
     test_own_types(client);
     test_an_update_stores_only_its_change(client);
-    test_only_an_update_of_json_replaces_an_ambiguous_list(client);
+    test_an_item_without_a_name_inherits_no_unknown_field(client);
     test_concurrent_updates_lose_nothing(client);
     test_set_of_a_struct(client);
     test_only_the_programs_validator_ends_with_its_manager(config);
