@@ -257,8 +257,10 @@ impl<T: DeserializeOwned + Send + Sync + 'static> Manager<T> {
     /// layers. The index after the last item of a list adds one. To change an item of a list that only the defaults
     /// have, that list is stored.
     ///
-    /// A section may be a changed copy of the active one. It stores no secret that the program has at the same path
-    /// from another layer, and a whole struct keeps the stored fields that its type lacks. See "Writes" in
+    /// A section may be a changed copy of the active one. The values that the program has at the same path from a
+    /// higher layer are left out, with a warning: to store one, set it by its own path. An overlay's former value
+    /// counts too, while a layer sets that path. A whole struct keeps the stored fields that its type lacks. An item
+    /// of a list with other strings or another name replaces the stored one. See "Writes" in
     /// docs/reference/settings-rules.md.
     ///
     /// If `db` is a field, a stored key `db.port` is a part of that section. Setting `db` gives the key its new value,
@@ -276,8 +278,8 @@ impl<T: DeserializeOwned + Send + Sync + 'static> Manager<T> {
     ///
     /// # Errors
     /// - InvalidArgument: the result was refused, the path leads into a scalar or beyond the end of a list, or a
-    ///   section has a higher layer's secret at another path, or would pair a value of that layer with another secret
-    ///   of the base.
+    ///   section has a higher layer's secret at another path, or a changed list of that layer. Also if it is unknown
+    ///   whether an item with fields that `T` lacks is changed or replaced.
     /// - ReadOnly without [`path`](Self::path) and [`source`](Self::source): beside an overlay in etcd, unless the manager
     ///   [saves its defaults](Self::save_defaults).
     /// - Conflict after 100 attempts in which others have saved first.
@@ -339,6 +341,10 @@ impl<T: DeserializeOwned + Send + Sync + 'static> Manager<T> {
     /// no field are kept. The change of a field with `skip_serializing` cannot be seen, and is not stored: each write
     /// logs a warning that names such fields, except inside `flatten`, enums with a tag and lists. Use `set` for them.
     ///
+    /// If `T` is only a map, such as `serde_json::Value`, `change` also gets the values of other programs. A result
+    /// that lacks a stored value without a default is refused, unless the manager is [`strict`](Self::strict), which
+    /// keeps it. Remove it with [`unset`](Self::unset).
+    ///
     /// The spelling of stored names stays; a write is refused if it adds the stored spelling of a name beside the one
     /// that the program has read. A new integer of more than 64 bits is refused: write it as a string.
     ///
@@ -350,20 +356,19 @@ impl<T: DeserializeOwned + Send + Sync + 'static> Manager<T> {
     ///   key, as in a copied section; a URL or connection string with a password under any key. A secret is recognized
     ///   by a key that ends with a word such as `password`, `token` or `api_key`, by a map such as `secrets`, or by its
     ///   type. A number is no secret, nor is a URL without user information.
-    /// - An entry that is missing or null, where such a layer has one, is removed from the base only, and a warning
-    ///   names it.
+    /// - An entry that is missing or null, where such a layer has one, is removed from the base only.
     ///
     /// Any other value counts as the program's own change and is stored, also one that was computed from a secret. If a
-    /// higher layer sets it too, the stored value applies only to programs without that layer.
+    /// higher layer sets it too, the stored value applies only to programs without that layer, and a warning names it.
     ///
     /// # Lists
-    /// A list is stored as one value. An item keeps what the program has not changed, also fields that it does not
-    /// know, if the manager recognizes the item. See "Writes" in `docs/reference/settings-rules.md`. To replace an item
-    /// by one that differs in one field, remove it first.
+    /// A list is stored as one value. An item keeps the fields that the program does not know while it is unchanged, or
+    /// keeps its stored `id` or `name`. See "Writes" in `docs/reference/settings-rules.md`.
     ///
-    /// The write is refused if an item with unknown fields disappears while an unrecognized one appears, because they
-    /// may be the same item. It is also refused if such an item moves to another list, if the program's type has sorted
-    /// such items or filtered out any, or if it removes one of two items that differ only in unknown fields.
+    /// The write is refused if an item with unknown fields changes in another way, or disappears while a new one
+    /// appears, because they may be the same item. [`set`](Self::set) the field by its path, or remove the item first.
+    /// It is also refused if such an item moves to another list, if the program's type has sorted such items or
+    /// filtered out any, or if it removes one of two items that differ only in unknown fields.
     ///
     /// If the type converts the strings or numbers of a list, and the write removes or changes a converted one, the
     /// others are stored as converted. So do not let a validator put secrets into them. A program without a string
@@ -379,7 +384,8 @@ impl<T: DeserializeOwned + Send + Sync + 'static> Manager<T> {
     /// - Conflict after 100 attempts in which others have saved first.
     /// - InvalidArgument when the configuration was refused, or when it omits an entry that the defaults have: the
     ///   default would apply again. Also when it would store a secret of another layer, or when a changed list would
-    ///   store values of another layer, or lose stored items or fields that `T` has not read.
+    ///   store values of another layer, or lose stored items or fields that `T` has not read. Also when a map lacks a
+    ///   stored value without a default.
     /// - NotFound while a watch keeps the values of a deleted base, as for [`set`](Self::set).
     /// - Unsupported for a manager without defaults.
     /// - The errors of the base.

@@ -228,9 +228,11 @@ class Hosts:
 def test_items_of_a_changed_list_keep_their_unknown_fields(make_manager, config_dir):
     config_dir.write("hosts: [{host: a, ver: 1.10}, {host: b, ver: NO}]")
     settings = make_manager(Hosts([]))
-    for names in ["ba", "nba", "nbc"]:
+    for names in ["ba", "nba"]:
         settings.update(lambda _, names=names: Hosts([Host(name) for name in names]))
-    expected = [{"host": "n"}, {"host": "b", "ver": "NO"}, {"host": "c", "ver": "1.10"}]
+    with pytest.raises(InvalidArgumentError, match="which item is which"):
+        settings.update(lambda _: Hosts([Host(name) for name in "nbc"]))
+    expected = [{"host": "n"}, {"host": "b", "ver": "NO"}, {"host": "a", "ver": "1.10"}]
     assert make_manager({"hosts": [{"ver": ""}]}).read() == {"hosts": expected}
 
 
@@ -258,13 +260,25 @@ class Weights:
     items: list[Weight]
 
 
-def test_unknown_fields_follow_their_items_when_all_items_change(make_manager, config_dir):
-    config_dir.write("items: [{host: a, weight: 1, pw: A}, {host: b, weight: 1, pw: B}, {host: c, weight: 1, pw: C}]")
-    settings = make_manager(Weights([]))
+@dataclasses.dataclass
+class User:
+    name: str
+    level: int
+
+
+@dataclasses.dataclass
+class Users:
+    items: list[User]
+
+
+def test_unknown_fields_follow_the_names_of_their_items_when_all_items_change(make_manager, config_dir):
+    config_dir.write("items: [{name: a, level: 1, pw: A}, {name: b, level: 1, pw: B}, {name: c, level: 1, pw: C}]")
+    settings = make_manager(Users([]))
     # "z" may be a new item, or the item "a" with another name.
-    with pytest.raises(InvalidArgumentError, match="not clear where they belong"):
-        settings.update(lambda _: Weights([Weight(host, 2) for host in "bcz"]))
-    settings.update(lambda _: Weights([Weight(host, 2) for host in "bca"]))
+    for names, level in ("bcz", 2), ("zbc", 1):
+        with pytest.raises(InvalidArgumentError, match="which item is which"):
+            settings.update(lambda _, names=names, level=level: Users([User(name, level) for name in names]))
+    settings.update(lambda _: Users([User(name, 2) for name in "bca"]))
     assert [item.get("pw") for item in make_manager({"items": []}).read()["items"]] == ["B", "C", "A"]
 
 
@@ -434,7 +448,7 @@ def test_a_rewritten_url_is_still_a_secret_and_emptying_an_overridden_map_is_log
     with pytest.raises(InvalidArgumentError, match=r"would store a secret \(key url"):
         settings.update(lambda newest: newest.links.update(b=newest.links["a"]))
     settings.update(lambda newest: newest.links.clear())
-    until(lambda: "a removed value stays" in caplog.text)
+    until(lambda: '"links.a" is stored, but is hidden' in caplog.text)
 
 
 def test_a_url_with_a_password_is_a_secret_under_any_key(make_manager, config_dir):
@@ -453,7 +467,7 @@ def test_none_for_an_overridden_map_is_logged(make_manager, config_dir, caplog, 
     settings = make_manager(OptionalLabels, overrides={"labels": {"a": "x"}})
     settings.read()
     settings.update(lambda _: OptionalLabels())
-    until(lambda: "a removed value stays" in caplog.text)
+    until(lambda: '"labels" is stored, but is hidden' in caplog.text)
 
 
 @pytest.mark.parametrize(

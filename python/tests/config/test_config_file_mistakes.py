@@ -147,7 +147,11 @@ def test_a_value_below_an_alias_is_only_removed_with_that_of_the_anchor(tmp_path
     with pytest.raises(InvalidArgumentError, match="anchor in line 1"):
         manager.set("common.pool", 9)
     assert file.read_text() == text
-    manager.update(lambda _: {"common": {"port": 1}, "shop": {"port": 1}})
+
+    def remove_both(settings):
+        del settings["common"]["pool"], settings["shop"]["pool"]
+
+    manager.update(remove_both)
     assert file.read_text() == text.replace("  pool: 5\n", "")
     assert manager.set("shop", {"host": "a"})["shop"] == {"host": "a"}
 

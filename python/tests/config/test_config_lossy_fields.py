@@ -27,8 +27,8 @@ def test_a_write_that_an_alias_would_hide_is_refused(make_manager, config_dir, c
     config_dir.write(stored)
     settings = make_manager(Shop())
     for url in ("new", "default"):
-        for part in (lambda shop: shop.main, lambda shop: shop.replicas[0]):
-            with pytest.raises(EtcdError, match="url: would have no effect"):
+        for part, why in (lambda it: it.main, "url: would have no effect"), (lambda it: it.replicas[0], "spelling"):
+            with pytest.raises(EtcdError, match=why):
                 settings.update(lambda shop, part=part, url=url: setattr(part(shop), "url", url))
     assert config_dir.file.read_text() == stored
     changed = settings.update(lambda shop: setattr(shop.main, "pool", 2))

@@ -1,4 +1,4 @@
-"""``set`` of a changed copy, which has the secrets of other layers and lacks the fields of other programs."""
+"""``set`` of a changed copy, which has the values of other layers and lacks the fields of other programs."""
 
 from dataclasses import dataclass, field, replace
 from typing import Annotated
@@ -102,30 +102,99 @@ def test_another_item_in_the_same_place_gets_no_fields_of_the_former(make_manage
     assert base.load().nested() == {"replicas": [{"host": "b", "password": ""}]}
 
 
-def test_the_host_of_an_overlay_is_not_stored_with_the_password_of_the_base(make_manager, base, tmp_path):
-    old, new = {"host": "old", "password": "hush1"}, {"host": "new", "password": "hush2"}
-    base.save({"db": old})
-    overlay = FileSource(tmp_path, "canary")
-    overlay.save({"db": new})
-    settings = make_manager(Shop, source=base, overlays=[overlay])
-    settings.read()
-    with pytest.raises(InvalidArgumentError, match=r"db\.host.*db\.password.*its own path") as refused:
-        settings.set("db", new)
-    assert "hush" not in str(refused.value)
-    assert base.load().nested() == {"db": old}
-    settings.set("db.password", "hush2")
-    settings.set("db", new)
-    assert base.load().nested() == {"db": new}
-
-
-@pytest.mark.parametrize(("own", "upper"), [("", {"host": "new"}), ("hush1", {"pool": 9})])
-def test_a_section_is_stored_unless_it_pairs_a_name_with_another_password(make_manager, base, tmp_path, own, upper):
-    base.save({"db": {"host": "old", "password": own}})
-    overlay = FileSource(tmp_path, "canary")
-    overlay.save({"db": {**upper, "password": "hush2"}})
-    settings = make_manager({"db": {"host": "", "password": "", "pool": 1}}, source=base, overlays=[overlay])
+@pytest.mark.parametrize(
+    ("stored", "upper", "expected"),
+    [
+        ({}, {"db": {"dsn": "hush", "on": True, "pool": 5, "hosts": ["a"]}}, {}),
+        ({"db": {"dsn": "own", "pool": 2}}, {"db": {"dsn": "hush", "pool": 5}}, {"db": {"dsn": "own", "pool": 2}}),
+        # An empty map would switch an optional section on.
+        ({"db": {"a": 1}}, {"db": {"tls": {"key": "hush"}, "proxy": {}}}, {"db": {"a": 1}}),
+        ({"db": {"tls": None}}, {"db": {"tls": {"key": "hush"}}}, {"db": {"tls": None}}),
+    ],
+)
+def test_a_section_stores_no_value_of_a_higher_layer(make_manager, base, stored, upper, expected):
+    base.save({"port": 1, **stored})
+    settings = make_manager({"port": 0}, source=base, overrides=upper)
     settings.set("db", settings.read()["db"])
-    assert base.load().nested() == {"db": {"host": "old", "password": own, "pool": 1, **upper}}
+    assert base.load().nested() == {"port": 1, **expected}
+
+
+def test_a_literal_counts_as_the_string_of_a_variable(make_manager, base, monkeypatch):
+    monkeypatch.setenv("APP_DB_POOL", "5")
+    settings = make_manager({"db": {"pool": None, "host": ""}}, source=base, environment=True)
+    settings.read()
+    settings.set("db", {"pool": 5, "host": "b"})
+    assert base.load().nested() == {"db": {"host": "b"}}
+
+
+def test_a_value_that_was_tried_in_an_overlay_is_stored_once_it_is_gone_from_there(make_manager, base, tmp_path):
+    overlay = FileSource(tmp_path, "canary")
+    overlay.save({"db": {"host": "tried"}})
+    settings = make_manager(Shop, source=base, overlays=[overlay])
+    tried = settings.read().db
+    for now, expected in ({"db": {"host": "next"}}, {}), ({}, {"host": "tried"}):
+        overlay.save(now)
+        settings.read()
+        settings.set("db", tried)
+        assert base.load().nested() == {"db": {"password": "", **expected}}
+
+
+def test_a_string_that_a_higher_layer_has_in_another_section_is_stored(make_manager, base):
+    settings = make_manager(Shop, source=base, overrides={"db": {"host": "eu-1"}})
+    settings.set("standby", settings.read().db)
+    assert base.load().nested() == {"standby": {"host": "eu-1", "password": ""}}
+
+
+def test_a_url_that_starts_with_a_secret_one_is_refused_under_any_name(make_manager, base):
+    urls = {f"t{n}": f"amqp://u:{'x' * n}hush@mq" for n in range(5)}
+    settings = make_manager({"port": 0}, source=base, overrides={"urls": urls})
+    settings.read()
+    with pytest.raises(InvalidArgumentError, match="a secret"):
+        settings.set("queue", {"address": urls["t3"] + "/orders"})
+    settings.set("queue", {"address": urls["t3"][:-1]})
+
+
+@dataclass
+class Backend:
+    host: str = ""
+    weight: float = 1.0
+
+
+@dataclass
+class Pool:
+    size: int = 1
+    backends: list[Backend] = field(default_factory=list)
+
+
+@dataclass
+class Balancer:
+    pool: Pool = field(default_factory=Pool)
+
+
+def test_a_list_of_a_higher_layer_is_left_out_unless_it_is_changed(make_manager, base):
+    stored = [{"host": "a", "weight": 2, "zone": 1}]
+    base.save({"pool": {"backends": stored}})
+    settings = make_manager(Balancer, source=base, overrides={"pool": {"backends": [{"host": "a", "weight": 3}]}})
+    pool = settings.read().pool
+    settings.set("pool", replace(pool, size=2))
+    for path, changed in [
+        ("pool", replace(pool, backends=[*pool.backends, Backend("b")])),
+        ("pool.backends.0", replace(pool.backends[0], host="b")),
+    ]:
+        with pytest.raises(InvalidArgumentError, match=r'the list "pool\.backends" has values from'):
+            settings.set(path, changed)
+    assert base.load().nested() == {"pool": {"size": 2, "backends": stored}}
+
+
+def test_an_item_without_a_name_keeps_its_unknown_fields_only_while_it_is_unchanged(make_manager, base):
+    base.save({"pool": {"backends": [{"host": "a", "zone": 1}, {"host": "b", "weight": 2, "zone": 2}]}})
+    settings = make_manager(Balancer, source=base)
+    a, b = settings.read().pool.backends
+    for changed in [replace(a, weight=5), b], [a, replace(b, weight=5)]:
+        with pytest.raises(InvalidArgumentError, match="which item is which"):
+            settings.set("pool.backends", changed)
+    settings.set("pool.backends", [Backend("c"), b, a])
+    assert [item.get("zone") for item in base.load().nested()["pool"]["backends"]] == [None, 2, 1]
 
 
 class Queue(pydantic.BaseModel):

@@ -27,18 +27,6 @@ def test_true_in_quotes_stays_a_string_in_an_item_of_a_list(make_manager, config
     assert make_manager({"rules": [{"equals": True}]}).read() == {"rules": [{"equals": "true"}]}
 
 
-def test_an_update_removes_the_undeclared_value_that_its_copy_lacks(make_manager, config_dir):
-    config_dir.write("timeout_ms: 3000\nother: 1\n")
-
-    def migrate(newest):
-        copy = dict(newest)
-        copy["timeout"] = copy.pop("timeout_ms") // 1000
-        return copy
-
-    make_manager({"timeout": 1}).update(migrate)
-    assert FileSource(config_dir.path, "app").load().nested() == {"timeout": 3, "other": 1}
-
-
 @pytest.mark.parametrize("others", [{"mailer": {"password": "p"}}, {"legacy": 1, "older": 2}])
 def test_an_update_of_only_its_own_keys_keeps_those_of_other_programs(make_manager, config_dir, others):
     file = FileSource(config_dir.path, "app")
@@ -55,21 +43,6 @@ def test_an_update_of_only_its_own_keys_keeps_those_of_other_programs(make_manag
 
     settings.update(delete_others)
     assert file.load().nested() == {"port": 81}
-
-
-@pytest.mark.parametrize(
-    ("change", "stored"),
-    [
-        (lambda it: {key: value for key, value in it.items() if key != "db"}, {"port": 81}),
-        (lambda it: {"port": it["port"], "database": it["db"]}, {"port": 81, "database": {"host": "h"}}),
-        (lambda _: {"port": 80, "database": {}}, {"port": 80}),
-    ],
-    ids=["remove", "rename", "reset"],
-)
-def test_an_update_can_drop_an_undeclared_section_on_purpose(make_manager, config_dir, change, stored):
-    config_dir.write("port: 81\ndb: {host: h}\n")
-    make_manager({"port": 80, "database": {}}).update(change)
-    assert FileSource(config_dir.path, "app").load().nested() == stored
 
 
 def test_a_document_that_just_fits_into_a_request_can_still_be_changed(make_manager, client):

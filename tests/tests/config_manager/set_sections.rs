@@ -1,4 +1,4 @@
-//! `set` of a changed copy of a section, which has the secrets of other layers and lacks the fields of other programs.
+//! `set` of a changed copy of a section, which has the values of other layers and lacks the fields of other programs.
 
 use gocore_etcd_core::ErrorKind;
 use gocore_etcd_core::config::{Document, Manager};
@@ -46,6 +46,17 @@ async fn only_the_changed_field_of_a_copy_is_stored() {
             assert_eq!((base.read().as_str(), now.db.password.as_str()), (after, "hush"));
         }
     }
+}
+
+#[tokio::test]
+async fn a_value_of_a_higher_layer_is_stored_only_by_its_own_path() {
+    let base = Directory::with("db:\n  host: all\n");
+    let manager = Manager::new("app", Shop::default()).path(base.path()).overrides(yaml("db: {host: canary}"));
+    let db = manager.read().await.expect("read").db.clone();
+    manager.set("db", Database { password: "new".into(), ..db }).await.expect("set");
+    assert_eq!(base.read(), "db:\n  host: all\n  password: new\n");
+    manager.set("db.host", "canary").await.expect("set");
+    assert_eq!(base.read(), "db:\n  host: canary\n  password: new\n");
 }
 
 #[tokio::test]

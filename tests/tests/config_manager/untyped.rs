@@ -30,12 +30,27 @@ async fn a_value_of_another_kind_is_converted_or_refused_also_during_a_watch() {
 
 #[tokio::test]
 async fn a_strict_update_keeps_values_without_a_default_and_stores_none_of_another_kind() {
-    for (strict, expected) in [(true, "port: 81\npool: 64\nlabels: {}\n"), (false, "port: 81\nlabels: {}\n")] {
-        let directory = Directory::with("port: 80\npool: 64\nlabels: {a: b}\n");
-        let manager = manager(&directory, strict);
-        manager.update(|_| json!({"port": 81, "tag": "", "labels": {}})).await.unwrap();
-        assert_eq!(directory.read(), expected);
-        let wrong = manager.update(|_| json!({"port": "x", "tag": "", "labels": {}})).await;
-        assert_eq!(wrong.err().map(|error| error.kind()), Some(ErrorKind::InvalidArgument));
+    let directory = Directory::with("port: 80\npool: 64\nlabels: {a: b}\n");
+    let manager = manager(&directory, true);
+    manager.update(|_| json!({"port": 81, "tag": "", "labels": {}})).await.unwrap();
+    assert_eq!(directory.read(), "port: 81\npool: 64\nlabels: {}\n");
+    let wrong = manager.update(|_| json!({"port": "x", "tag": "", "labels": {}})).await;
+    assert_eq!(wrong.err().map(|error| error.kind()), Some(ErrorKind::InvalidArgument));
+}
+
+#[tokio::test]
+async fn an_update_that_lacks_a_value_without_a_default_is_refused() {
+    let stored = "port: 80\npool: 64\nlabels: {a: b}\n";
+    let directory = Directory::with(stored);
+    for manager in [manager(&directory, false), Manager::new("app", json!({})).path(directory.path())] {
+        let error = manager.update(|old| json!({"port": 81, "tag": "", "labels": old["labels"]})).await.unwrap_err();
+        assert!(error.kind() == ErrorKind::InvalidArgument && error.to_string().contains("\"pool\""), "{error}");
+        assert_eq!(directory.read(), stored);
     }
+    // An entry of a map whose default is `{}` is the program's own.
+    let manager = manager(&directory, false);
+    manager.update(|old| json!({"port": 81, "tag": "", "pool": old["pool"], "labels": {}})).await.unwrap();
+    assert_eq!(directory.read(), "port: 81\npool: 64\nlabels: {}\n");
+    let wrong = manager.update(|_| json!({"port": "x", "tag": "", "pool": 64, "labels": {}})).await;
+    assert_eq!(wrong.err().map(|error| error.kind()), Some(ErrorKind::InvalidArgument));
 }

@@ -126,20 +126,19 @@ fn items_keep_their_unknown_fields_if_it_is_clear_which_is_which() {
     for (wanted, expected) in [
         ("[{id: a, h: r}, {id: b, h: r}]", "[{id: a, h: r, z: 1}, {id: b, h: r, z: 2}]"),
         ("[{id: c}, {id: b, h: r}, {id: a, h: p}]", "[{id: c}, {id: b, h: r, z: 2}, {id: a, h: p, z: 1}]"),
-        ("[{id: a, h: p}, {id: c, h: q}]", "[{id: a, h: p, z: 1}, {id: c, h: q, z: 2}]"),
         ("[{id: a, h: q}, {id: b, h: p}]", "[{id: a, h: q, z: 1}, {id: b, h: p, z: 2}]"),
         ("[{id: b, h: r}]", "[{id: b, h: r, z: 2}]"),
         ("[]", "[]"),
     ] {
         assert_eq!(list_after(stored, before, wanted).unwrap(), map(&format!("l: {expected}")));
     }
-    let nested = list_after("[{ports: [{p: 1, z: 1}]}]", "[{ports: [{p: 1}]}]", "[{ports: [{p: 2}, {p: 1}]}]");
-    assert_eq!(nested.unwrap(), map("l: [{ports: [{p: 2}, {p: 1, z: 1}]}]"));
+    let nested = list_after("[{id: a, l: [{p: 1, z: 1}]}]", "[{id: a, l: [{p: 1}]}]", "[{id: a, l: [{p: 2}, {p: 1}]}]");
+    assert_eq!(nested.unwrap(), map("l: [{id: a, l: [{p: 2}, {p: 1, z: 1}]}]"));
     let numbered = list_after("[{id: 1, z: 1}, {id: 2, z: 2}]", "[{id: 1}, {id: 2}]", "[{id: 2, w: 5}, {id: 1, w: 6}]");
     assert_eq!(numbered.unwrap(), map("l: [{id: 2, w: 5, z: 2}, {id: 1, w: 6, z: 1}]"));
-    let (unnamed, read) = ("[{h: p, at: x, z: 1}, {h: q, at: w, z: 2}]", "[{h: p, at: x}, {h: q, at: w}]");
-    let changed = list_after(unnamed, read, "[{h: p, at: v}, {h: q, at: v}]");
-    assert_eq!(changed.unwrap(), map("l: [{h: p, at: v, z: 1}, {h: q, at: v, z: 2}]"));
+    let beside_unnamed =
+        list_after("[{name: a, h: p, z: 1}, {h: q}]", "[{name: a, h: p}, {h: q}]", "[{name: a, h: r}, {h: q}]");
+    assert_eq!(beside_unnamed.unwrap(), map("l: [{name: a, h: r, z: 1}, {h: q}]"));
     // Without unknown fields, nothing can be lost.
     assert_eq!(list_after(before, before, "[{id: c}]").unwrap(), map("l: [{id: c}]"));
 }
@@ -172,6 +171,13 @@ fn a_change_is_refused_if_unknown_fields_cannot_be_assigned_to_an_item() {
         // One item replaces another, with which it may share a string.
         ("[{id: a, h: p, z: 1}]", "[{id: a, h: p}]", "[{id: c, h: q}]"),
         ("[{id: a, h: p, z: 1}, {id: b}]", "[{id: a, h: p}, {id: b}]", "[{id: b}, {id: c, h: p}]"),
+        // The same position, the same strings, or a name that identifies nothing.
+        (stored, before, "[{id: a}, {id: c}]"),
+        ("[{u: 7, h: p, z: 1}]", "[{u: 7, h: p}]", "[{u: 8, h: p}]"),
+        ("[{u: 7, z: 1}]", "[{u: 7, name: default}]", "[{u: 8, name: default}]"),
+        ("[{u: 7, id: null, z: 1}]", "[{u: 7, id: null}]", "[{u: 8, id: null}]"),
+        // The program does not know the `id`.
+        ("[{id: 1, name: a}]", "[{name: a}]", "[{name: b}]"),
         // An item moves to another list.
         (
             "[{id: g, l: [{id: a, z: 1}]}, {id: k, l: []}]",
@@ -210,6 +216,29 @@ fn a_list_from_another_layer_is_neither_stored_nor_written_over_the_stored_list_
     }
     assert_eq!(after("[d]", "[hush]", "[d, x]").unwrap(), map("l: [d, x]"));
     assert_eq!(after("[d]", "[d, hush]", "[x]").unwrap(), map("l: [x]"));
+}
+
+#[test]
+fn a_program_without_a_type_drops_a_field_only_from_an_item_that_may_stay() {
+    let declared = "[{name: '', tags: {}, l: [{p: 1}]}]";
+    for (default, before, wanted, drops) in [
+        (Some(declared), "[{name: a, z: 1}]", "[{name: a}]", true),
+        (Some(declared), "[{name: a, z: 1}]", "[{name: b, h: 1}]", true),
+        (Some(declared), "[{name: a, z: 1}, {name: b, z: 1}]", "[{name: a, z: 2}, {name: b}]", true),
+        (Some(declared), "[{name: a, l: [{p: 1, z: 1}]}]", "[{name: a, l: [{p: 1}]}]", true),
+        (None, "[{name: a, z: 1}]", "[{name: a}]", true),
+        (Some(declared), "[{name: a, z: 1}, {name: b}]", "[{name: b, h: 1}]", false),
+        (Some(declared), "[{name: a, z: 1}]", "[{name: b, z: 2}]", false),
+        (Some(declared), "[{name: a, l: [{p: 1, z: 1}]}]", "[{name: a, l: []}]", false),
+        (Some(declared), "[{name: a, tags: {z: 1}}]", "[{name: a, tags: {}}]", false),
+        (Some(declared), "[{name: a, tags: {z: 1}}]", "[{name: a}]", false),
+        (Some("[]"), "[{name: a, z: 1}]", "[{name: a}]", false),
+        (None, "[a, b]", "[c]", false),
+    ] {
+        let leaves = leaf_edits(&map(&format!("l: {before}")), &map(&format!("l: {wanted}")));
+        let default = default.map(|default| yaml::parse(default).unwrap());
+        assert_eq!(leaves[0].drops_undeclared_field(default.as_ref()), drops, "{before} to {wanted}");
+    }
 }
 
 /// Leaves with few different keys, so that documents overlap.
