@@ -22,6 +22,12 @@ pub(super) fn print_that_history_starts(suggest: &Suggestions, name: &str) {
     print_message(&format!("the history of {name} keeps copies of the values that you save; `{forget}` deletes them"));
 }
 
+pub(super) fn warn_if_not_recorded(saved: &Saved) {
+    if let RecordResult::Denied(why) = &saved.recorded {
+        print_message(&format!("warning: {why}"));
+    }
+}
+
 /// Prints that a deleted configuration still has copies in its history, unless that was printed already or it has none.
 pub(super) async fn warn_of_remaining_copies(
     source: &EtcdSource,

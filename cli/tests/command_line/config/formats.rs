@@ -66,3 +66,13 @@ async fn an_export_to_json_names_the_blanks_that_become_null() {
         assert!(warnings.contains("server.tls: ") && warnings.lines().count() == count, "{warnings}");
     }
 }
+
+#[tokio::test]
+async fn an_export_to_json_changes_a_value_only_if_the_format_is_given() {
+    let (shell, folder) = (Shell::open().await, tempfile::tempdir().unwrap());
+    let backup = folder.path().join("backup.json").display().to_string();
+    shell.config(&["set", "app", "zip", "01234"], 0).await;
+    assert!(shell.config(&["export", "app", &backup], 64).await.err.contains("--format json"));
+    assert!(!fs::exists(&backup).unwrap());
+    assert!(shell.config(&["export", "app", &backup, "--format", "json"], 0).await.err.contains("warning: zip: "));
+}

@@ -33,9 +33,12 @@ async fn several_values_are_stored_as_one_version_or_not_at_all() {
 #[tokio::test]
 async fn a_path_or_a_value_may_have_an_equals_sign() {
     let shell = Shell::open().await;
-    for [path, value] in
-        [["dsn", "host=a port=1"], ["groups.cn=admin", "true"], [r#"groups."cn=dev""#, "role=x"], ["flag", "--x=1"]]
-    {
+    for [path, value] in [
+        ["dsn", "host=a port=1"],
+        [r#"groups."cn=admin""#, "true"],
+        [r#"groups."cn=dev""#, "role=x"],
+        ["flag", "--x=1"],
+    ] {
         shell.config(&["set", "app", path, value], 0).await;
     }
     let groups = json!({"cn=admin": true, "cn=dev": "role=x"});
@@ -43,29 +46,38 @@ async fn a_path_or_a_value_may_have_an_equals_sign() {
 }
 
 #[tokio::test]
-async fn a_flag_is_the_value_of_a_path_that_has_no_other() {
+async fn a_flag_is_a_value_only_after_two_dashes() {
     let shell = Shell::open().await;
-    shell.config(&["set", "app", "rsync", "--dry-run"], 0).await;
-    shell.config(&["set", "app", "other", "--show-values", "--text"], 0).await;
-    assert_eq!(stored(&shell, "app").await, json!({"rsync": "--dry-run", "other": "--show-values"}));
+    for flags in [&["--dry-run"][..], &["--show-values", "--text"], &["--wait"], &["-m", "why"]] {
+        shell.config(&[&["set", "app", "pool"], flags].concat(), 64).await;
+    }
+    for arguments in [&["rsync", "--", "--dry-run"][..], &["heap", "-Xmx2g"], &["heap", "-Xmx4g", "--dry-run"]] {
+        shell.config(&[&["set", "app"], arguments].concat(), 0).await;
+    }
+    assert_eq!(stored(&shell, "app").await, json!({"rsync": "--dry-run", "heap": "-Xmx2g"}));
 }
 
 #[tokio::test]
-async fn arguments_with_two_meanings_are_refused_until_they_have_one() {
+async fn a_first_pair_makes_all_arguments_pairs() {
     let shell = Shell::open().await;
-    shell.config(&["set", "app", "groups.cn=dev", "1"], 0).await;
-    for [path, value] in [["groups.cn=admin", "ou=x"], ["cn=admin", "--x"]] {
-        assert!(shell.config(&["set", "app", path, value], 64).await.err.contains("`--`"));
-        shell.config(&["set", "app", path, "--", value], 0).await;
+    for refused in [&["greeting=hello", "world"][..], &["groups.cn=admin", "--", "ou=x"], &["a=b", "-1"]] {
+        let error = shell.config(&[&["set", "app"], refused].concat(), 64).await.err;
+        assert!(error.contains(r#"'groups."cn=admin"'"#), "{error}");
     }
-    shell.config(&["set", "app", "cn=admin", "ou=x"], 64).await;
-    for two in [["db.host=a", "pool=4"], [r#"groups."cn"=u"#, "pool=5"], ["a=b", "-1"]] {
-        shell.config(&[&["set", "app"], &two[..]].concat(), 0).await;
-    }
-    let db = json!({"host": "a"});
-    let groups = json!({"cn=dev": 1, "cn=admin": "ou=x", "cn": "u"});
-    let expected = json!({"groups": groups, "cn=admin": "--x", "db": db, "pool": 5, "a=b": -1});
+    shell.config(&["set", "app", r#"groups."cn=dev""#, "1"], 0).await;
+    shell.config(&["set", "app", "groups.cn=admin", "ou=x", "list=[]", "list.0=a", "ou=y"], 0).await;
+    let expected = json!({"groups": {"cn=dev": 1, "cn": "admin"}, "ou": "y", "list": ["a"]});
     assert_eq!(stored(&shell, "app").await, expected);
+}
+
+#[tokio::test]
+async fn a_dry_run_warns_as_the_change_does() {
+    let shell = Shell::open().await;
+    shell.config(&["set", "app", "payments=true", "max_pool=5"], 0).await;
+    let change = ["set", "app", "payments=flase", "max-pool=6", "hosts.0=a", "key={\n}"];
+    let preview = shell.config(&[&change[..], &["--dry-run", "--show-values"]].concat(), 0).await.err;
+    assert_eq!(preview.matches("warning: ").count(), 4, "{preview}");
+    assert_eq!(preview, shell.config(&change, 0).await.err);
 }
 
 #[tokio::test]

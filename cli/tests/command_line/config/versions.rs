@@ -125,7 +125,8 @@ async fn a_dry_run_refuses_what_the_import_refuses_and_writes_nothing() {
     ] {
         fs::write(&file, format!("a: {}", "x".repeat(size))).unwrap();
         let (import, before) = ([&["import", name, file.path().to_str().unwrap()], flags].concat(), revision().await);
-        shell.config(&[&import[..], &["--dry-run"]].concat(), code).await;
+        let preview = shell.config(&[&import[..], &["--dry-run"]].concat(), code).await;
+        assert_eq!(preview.err.contains("but not recorded"), name == "unrecorded", "{preview:?}");
         assert_eq!(revision().await, before);
         shell.config(&import, code).await;
     }

@@ -11,7 +11,7 @@ use std::sync::Arc;
 use super::EtcdSource;
 use super::leaves::StoredState;
 use super::saved::Saved;
-use crate::base::error::{ErrorKind, Result, printable};
+use crate::base::error::{ErrorKind, Result};
 use crate::protocol::kv_client::{KvClient, Range};
 use settings::document::Document;
 
@@ -189,10 +189,7 @@ impl EtcdSource {
         let earlier = self.read_target(&kv, target, Some(&current), suggest).await?;
         let name = earlier.name.clone();
         let (leaves, action) = earlier.into_save(OP)?;
-        let nested = current.leaves.iter().find(|(key, leaf)| {
-            leaf.may_be_of_nested_config(key) && leaves.get(*key).is_none_or(|new| new.text != leaf.text)
-        });
-        let nested = nested.map(|(key, _)| printable(key));
+        let nested = current.nested_key_changed_by(&leaves);
         let saved = self.replace_if_unchanged(&kv, &current, leaves, &action).await?;
         let saved = saved.ok_or_else(|| self.error(ErrorKind::Conflict, OP, "somebody else has saved meanwhile"))?;
         Ok((saved, name, nested))

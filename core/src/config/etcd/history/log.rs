@@ -76,8 +76,8 @@ pub struct ConfigVersion {
     pub user: String,
     /// The host name. Empty for changes by others.
     pub host: String,
-    /// What was done, for people: `save`, `set server.port`, `delete`, `rollback to version 3`, `changed by others`. An
-    /// entry that cannot be read has `damaged`, and no other data but its version and revision.
+    /// What was done, for people: `save`, `set server.port`, `merge`, `delete`, `rollback to version 3`, `changed by
+    /// others`. An entry that cannot be read has `damaged`, and no other data but its version and revision.
     pub action: String,
     /// The message of the save; may be empty.
     pub message: String,
