@@ -261,24 +261,24 @@ class Weights:
 
 
 @dataclasses.dataclass
-class User:
+class Player:
     name: str
     level: int
 
 
 @dataclasses.dataclass
-class Users:
-    items: list[User]
+class Players:
+    items: list[Player]
 
 
 def test_unknown_fields_follow_the_names_of_their_items_when_all_items_change(make_manager, config_dir):
     config_dir.write("items: [{name: a, level: 1, pw: A}, {name: b, level: 1, pw: B}, {name: c, level: 1, pw: C}]")
-    settings = make_manager(Users([]))
+    settings = make_manager(Players([]))
     # "z" may be a new item, or the item "a" with another name.
     for names, level in ("bcz", 2), ("zbc", 1):
         with pytest.raises(InvalidArgumentError, match="which item is which"):
-            settings.update(lambda _, names=names, level=level: Users([User(name, level) for name in names]))
-    settings.update(lambda _: Users([User(name, 2) for name in "bca"]))
+            settings.update(lambda _, names=names, level=level: Players([Player(name, level) for name in names]))
+    settings.update(lambda _: Players([Player(name, 2) for name in "bca"]))
     assert [item.get("pw") for item in make_manager({"items": []}).read()["items"]] == ["B", "C", "A"]
 
 

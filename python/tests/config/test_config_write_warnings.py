@@ -6,7 +6,7 @@ HIDDEN, LEFT_OUT = 'the change of "db.pool" is stored, but is hidden', '`set` ha
 
 
 @pytest.mark.parametrize(
-    ("stored", "write", "expected"),
+    "case",
     [
         ("db: {pool: 2}", lambda it: it.update(lambda new: new["db"].update(pool=6)), HIDDEN),
         ("db: {pool: 2}", lambda it: it.set("db.pool", 6), HIDDEN),
@@ -21,7 +21,8 @@ HIDDEN, LEFT_OUT = 'the change of "db.pool" is stored, but is hidden', '`set` ha
         ("{}", lambda it: it.set("db", {}), None),
     ],
 )
-def test_a_write_warns_once_or_not_at_all(make_manager, config_dir, caplog, until, stored, write, expected):
+def test_a_write_warns_once_or_not_at_all(make_manager, config_dir, caplog, until, case):
+    stored, write, expected = case
     config_dir.write(stored)
     settings = make_manager({"db": {"host": "", "pool": 1}, "last": 1}, overrides={"db": {"pool": 5}, "last": 2})
     settings.read()
