@@ -65,8 +65,8 @@ async fn a_first_pair_makes_all_arguments_pairs() {
         assert!(error.contains(r#"'groups."cn=admin"'"#), "{error}");
     }
     shell.config(&["set", "app", r#"groups."cn=dev""#, "1"], 0).await;
-    shell.config(&["set", "app", "groups.cn=admin", "ou=x", "list=[]", "list.0=a", "ou=y"], 0).await;
-    let expected = json!({"groups": {"cn=dev": 1, "cn": "admin"}, "ou": "y", "list": ["a"]});
+    shell.config(&["set", "app", "groups.cn=admin", "ou=x", "list=[]", "list.0=a", "ou=z"], 0).await;
+    let expected = json!({"groups": {"cn=dev": 1, "cn": "admin"}, "ou": "z", "list": ["a"]});
     assert_eq!(stored(&shell, "app").await, expected);
 }
 
