@@ -161,13 +161,12 @@ fn comments_between_brackets_stay_when_no_entry_does() {
     for mark in ["#", "//"] {
         for (before, new, after) in [
             ("[\n    ; spare\n  ]", "[1]", "[\n    ; spare\n    1\n  ]"),
-            ("{\n    ; off\n  }", "{b: 1}", "{\n    ; off\n    KEY: 1\n  }"),
+            ("{\n    ; off\n  }", "{b: 1}", "{\n    ; off\n    \"b\": 1\n  }"),
             ("{\n    ; above\n    \"c\": 1 ; beside\n    ; below\n  }", "{}", "{\n    ; above\n    ; below\n  }"),
             ("[\n    1,\n    ; 2,\n    3\n  ]", "[]", "[\n    ; 2,\n  ]"),
-            ("{\n    \"c\": 1,\n    ; d\n    \"e\": 2\n  }", "{b: 1}", "{\n    KEY: 1\n    ; d\n  }"),
+            ("{\n    \"c\": 1,\n    ; d\n    \"e\": 2\n  }", "{b: 1}", "{\n    \"b\": 1\n    ; d\n  }"),
         ] {
-            let key = if mark == "#" { "b" } else { "\"b\"" };
-            let file = |value: &str| format!("{{\n  \"a\": {value}\n}}\n").replace(';', mark).replace("KEY", key);
+            let file = |value: &str| format!("{{\n  \"a\": {value}\n}}\n").replace(';', mark);
             assert_edit(&file(before), &format!("a: {new}"), &file(after));
         }
     }
