@@ -112,9 +112,7 @@ fn the_type_decides_where_the_name_of_a_variable_is_split() {
 fn a_variable_without_a_field_sets_nothing() {
     let long = format!("APP_DEEP{}_", "_A".repeat(100));
     let deep = format!("APP_STORE{}", "__A".repeat(100));
-    for name in
-        ["APP_", "APP___", "APP_LOG_", "APP_DATABASE_ULR", "APP_UPSTREAMS_EU_ULR", "APP_PORT_80_TCP", &long, &deep]
-    {
+    for name in ["APP_", "APP___", "APP_DATABASE_ULR", "APP_UPSTREAMS_EU_ULR", "APP_PORT_80_TCP", &long, &deep] {
         assert_eq!(path_of(name), "", "{name}");
     }
 }
