@@ -259,3 +259,31 @@ def test_a_field_that_the_model_refuses_or_that_a_validator_may_read_is_replaced
     for name, section in wanted.items():
         settings.set(name, section)
     assert base.load().nested() == wanted
+
+
+@pytest.mark.parametrize("by_name", [False, True])
+@pytest.mark.parametrize("mode", ["python", "json"])
+def test_a_dump_without_aliases_stores_no_value_of_a_higher_layer(make_manager, base, monkeypatch, by_name, mode):
+    class Vault(pydantic.BaseModel):
+        model_config = pydantic.ConfigDict(populate_by_name=by_name)
+        stripe: str = pydantic.Field("", alias="stripeKey")
+
+    class Db(pydantic.BaseModel):
+        model_config = Vault.model_config
+        dsn: str = pydantic.Field("", alias="url")
+        region: str = pydantic.Field("", alias="zone")
+        vault: Vault = pydantic.Field(Vault(), alias="keys")
+        pool: int = 1
+
+    class Settings(pydantic.BaseModel):
+        db: Db = Db()
+
+    monkeypatch.setenv("APP_DB_URL", "hush")
+    monkeypatch.setenv("APP_DB_KEYS_STRIPE_KEY", "hush too")
+    base.save({"db": {"pool": 2, "zone": "a"}})
+    settings = make_manager(Settings, source=base, environment=True)
+    before = settings.read().db
+    assert (before.dsn, before.vault.stripe) == ("hush", "hush too")
+    after = settings.set("db", {**before.model_dump(mode=mode), "pool": 8}).db
+    assert after == before.model_copy(update={"pool": 8})
+    assert base.load().nested() == {"db": {"pool": 8, "zone": "a"}}
