@@ -119,6 +119,15 @@ def test_a_secret_that_resembles_a_setting_gets_one_warning(mount, caplog, name,
     assert warning.startswith(f'the secret "{name.partition("/")[0]}" is not read')
 
 
+def test_a_secret_in_a_folder_that_is_not_entered_is_named(mount, caplog):
+    manager = mount(
+        DEFAULTS, {"postgres/password": "hush", "postgres/user": "hush", "kubernetes.io/a/password": "hush"}
+    )
+    assert manager.read() == DEFAULTS
+    [warning] = caplog.messages
+    assert warning.startswith('the secret "postgres/password" is not read; no secret sets "db.password"')
+
+
 def test_a_broken_link_is_named_also_if_the_start_fails_without_it(mount, caplog, tmp_path, until):
     @dataclass
     class Required:
