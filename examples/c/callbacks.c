@@ -102,7 +102,8 @@ static void on_settings(void *user_data, const char *old_json, const char *new_j
 
     (void)old_json;
     (void)new_json;
-    fprintf(user_data, "the port was %d, and is now %d\n", old_settings->port, new_settings->port);
+    if (old_settings != NULL)
+        fprintf(user_data, "the port was %d, and is now %d\n", old_settings->port, new_settings->port);
     gocore_etcd_config_snapshot_free(before);
     gocore_etcd_config_snapshot_free(now);
 }

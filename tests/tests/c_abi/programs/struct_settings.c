@@ -404,6 +404,7 @@ static void test_a_wrong_table_is_refused_with_its_member(void)
     WRONG("port: its default does not fit: expected an integer from 0 to 65535", PORT("65536"));
     WRONG("port: its default does not fit", PORT("80"), GOCORE_ETCD_WITH_RANGE(1024, 2048));
     WRONG("port: its default does not fit: expected one of http", PORT("80"), GOCORE_ETCD_WITH_CHOICE("http", 80));
+    WRONG("port: its default does not fit: expected a decimal integer", PORT("0027"));
     WRONG("tags: its default does not fit: expected a list", GOCORE_ETCD_SETTING_LIST(struct shop, tags, "a"));
     WRONG("port: its range has no value", PORT("1"), GOCORE_ETCD_WITH_RANGE(2, 1));
     WRONG("port: its range has no value", PORT("1"), GOCORE_ETCD_WITH_RANGE(-2, -1));
