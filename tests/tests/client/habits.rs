@@ -37,7 +37,7 @@ fn the_public_types_are_send_sync_and_debug() {
         Change, KeyValue, Kv, KvWatch, Listing, PutOptions, PutResult, WatchOptions, WatchUpdate, KvView,
         KvViewChanges, Publication, PublishOptions, Cmp, Compare, Guard, Op, OpResult, Range, SortBy, Txn,
         TxnResult, Lease, LeaseInfo, Leases, Job, JobState, OnceOptions, Run, Lock, LockOptions, Contender,
-        ContenderKind, LossReason, FileFormat, JobSchedule,
+        ContenderKind, LossReason, FileFormat, JobSchedule, JobStatus,
     ];
     // Three traits, and a type that borrows a filter which need not be Sync.
     let exceptions = ["KeyParts", "Source", "SourceWatch", "PickOptions"];

@@ -54,6 +54,10 @@ fn roles() -> BTreeMap<String, Vec<Grant>> {
 async fn perform_task(role: &str, client: &Client) -> Result<()> {
     match role {
         "billing-locks" => client.lock("k", TTL).await?.unlock().await,
+        "billing-job-operators" => {
+            client.job_status().await?;
+            client.reset_job("removed").await.map(drop)
+        }
         "billing-candidates" => {
             let leadership = client.campaign("k", "me", TTL).await?;
             leadership.proclaim("still me").await?;
@@ -109,8 +113,11 @@ async fn each_documented_role_is_sufficient_and_minimal() {
     let operator = server.client().await;
     let mut auth = operator.auth_client();
     operator.kv_client().put("/apps/billing/config/api/port", "8080", None).await.expect("a configuration");
+    // Only its lock tells whether a run without a result still runs.
+    let run = r#"{"due_ms":1000,"token":1,"attempt":1,"host":"a","pid":1,"started_ms":1000}"#;
+    operator.kv_client().put("/apps/billing/.gocore/jobs/report", run, None).await.expect("a record");
     let roles = roles();
-    assert_eq!(roles.len(), 9);
+    assert_eq!(roles.len(), 10);
     for (role, grants) in roles {
         auth.role_add(role.as_str()).await.expect("added");
         for grant in &grants {

@@ -151,6 +151,36 @@ async fn a_schedule_that_cannot_be_read_is_a_problem_until_the_job_is_reset() {
 }
 
 #[tokio::test]
+async fn the_list_has_the_schedule_of_the_hosts_after_an_old_one_has_stored_another() {
+    let server = Server::plain().await;
+    let client = client_of(&server).await;
+    let _host = Host::start(&client, every(LONG));
+    let own = until_hosts(&client, 1).await.schedule;
+    let of_old_host = json!({"schedule": {"every_ms": 1000}, "since_ms": LONG.as_secs() * 1000 + 1});
+    client.kv().put(SCHEDULE, of_old_host.to_string()).await.expect("put");
+    let status = until_hosts(&client, 1).await;
+    assert_eq!((status.schedule, status.problem.as_str()), (own, ""));
+}
+
+#[tokio::test]
+async fn the_wait_for_a_requested_run_warns_if_its_last_host_is_gone() {
+    let server = Server::plain().await;
+    let (log, client) = (Log::capture("gocore_etcd_core::lock::job=warn"), client_of(&server).await);
+    let host = json!({"host": "a", "pid": 1, "jobs": ["job"]});
+    client.kv().put("/go-core/.gocore/job-hosts/1", host.to_string()).await.expect("put");
+    let lose_host = async {
+        until_status(&client, |status| status.is_requested).await;
+        client.kv().delete("/go-core/.gocore/job-hosts/1").await.expect("delete");
+        let has_warned = async || log.text().contains("no host schedules its job any more").then_some(());
+        eventually(WAIT_TIMEOUT, "the warning", has_warned).await;
+    };
+    tokio::select! {
+        run = client.run_job("job") => panic!("{run:?}"),
+        () = lose_host => {}
+    }
+}
+
+#[tokio::test]
 async fn the_role_of_an_operator_is_enough_to_see_and_steer() {
     let server = Server::with_restricted_user().await;
     let root = server.client().await;

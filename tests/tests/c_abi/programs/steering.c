@@ -143,6 +143,24 @@ static void test_the_calls_for_one_job_keep_their_order(gocore_etcd_client *clie
     CHECK(!is_paused(client, "report"));
 }
 
+/* Each call reads before it writes. */
+static void test_close_stores_the_queued_calls(gocore_etcd_client *client, char **argv, struct record *work)
+{
+    static struct record paused, requested;
+    gocore_etcd_client *closing = connect_to(argv);
+    record_init(&paused);
+    record_init(&requested);
+    EXPECT(OK, gocore_etcd_job_pause_async(closing, "report", 0, on_done, &paused, on_free, &err));
+    EXPECT(OK, gocore_etcd_job_request_run_async(closing, "report", 0, on_done, &requested, on_free, &err));
+    close_and_free(closing);
+    wait_for_result(&paused, GOCORE_ETCD_STATUS_OK);
+    wait_for_result(&requested, GOCORE_ETCD_STATUS_OK);
+    CHECK(is_paused(client, "report"));
+    wait_for_calls(work, 5);
+    wait_for_run(client, "report", GOCORE_ETCD_JOB_SUCCEEDED);
+    EXPECT(OK, gocore_etcd_job_resume(client, "report", 0, &err));
+}
+
 static void test_a_job_without_a_host_is_listed_until_it_is_reset(gocore_etcd_client *client)
 {
     static struct record record;
@@ -172,6 +190,7 @@ int main(int argc, char **argv)
     test_a_failed_run_is_a_problem_until_it_is_run_again(client, &work);
     test_a_request_stays_after_the_timeout_of_its_wait(client, &work);
     test_the_calls_for_one_job_keep_their_order(client);
+    test_close_stores_the_queued_calls(client, argv, &work);
     end_subscription(job, &work);
     test_a_job_without_a_host_is_listed_until_it_is_reset(client);
     close_and_free(host);

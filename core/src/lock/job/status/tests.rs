@@ -1,5 +1,4 @@
 use super::*;
-use crate::lock::job::control::Times;
 use crate::lock::job::record::{Period, RunResult};
 
 const HOUR: u64 = 3_600_000;
