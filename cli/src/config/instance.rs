@@ -134,7 +134,11 @@ impl Instance {
             if unreadable.is_empty() { String::new() } else { format!("cannot read {}", unreadable.join(", ")) },
             if hidden.is_empty() { String::new() } else { format!("hides {}", hidden.join(", ")) },
             if self.unknown.is_empty() { String::new() } else { format!("does not know {}", self.unknown.join(", ")) },
-            if self.failed.is_empty() { String::new() } else { format!("has failed for {}", self.failed.join(", ")) },
+            if self.failed.is_empty() {
+                String::new()
+            } else {
+                format!("a handler has failed for {}", self.failed.join(", "))
+            },
             if self.stopped { "did not start".to_owned() } else { String::new() },
         ];
         details.into_iter().filter(|detail| !detail.is_empty()).collect()

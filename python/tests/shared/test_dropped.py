@@ -90,7 +90,7 @@ def test_the_warning_and_the_next_call_name_the_line(client, other_client, until
     take = partial(TAKE[kind], name="/a/b/", ttl=LONG_TTL)
     assert take(client)
     line = line_of(TAKE[kind])
-    with pytest.raises(WrongContextError, match=re.escape(f"taken it at {line} ")) as caught:
+    with pytest.raises(WrongContextError, match=re.escape(f"was taken at {line} ")) as caught:
         take(client)
     assert caught.value.key.endswith("/a/b")
     until(lambda: f"{caught.value.key} {WARNING}: it was taken at {line}," in caplog.text)

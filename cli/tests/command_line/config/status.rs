@@ -180,7 +180,7 @@ async fn a_failed_change_is_warned_of_until_its_value_changes_again() {
     let other = shell.config(&["set", "app", "level", "debug", "--wait", "--rollback-if-refused"], 0).await;
     assert!(other.err.contains(WARNING), "{}", other.err);
     let status = shell.config(&["status", "app"], 0).await;
-    assert!(status.err.contains(WARNING) && status.out.contains("has failed for limit"), "{}", status.out);
+    assert!(status.err.contains(WARNING) && status.out.contains("a handler has failed for limit"), "{}", status.out);
     assert_eq!(shell.config(&["status", "app", "--json"], 0).await.json()[0]["failed"], json!(["limit"]));
 
     assert!(!shell.config(&["set", "app", "limit", "6", "--wait"], 0).await.err.contains("handler"));
