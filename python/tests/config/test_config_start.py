@@ -101,7 +101,7 @@ def test_only_a_file_that_is_named_must_exist(api, tmp_path, monkeypatch):
     (tmp_path / "app.yml").write_text("services: {}\n")
     assert api.config.Manager("app", {"port": 1}).read() == {"port": 1}
     for path in "", ".", tmp_path:
-        with pytest.raises(NotFoundError, match=r"app\.yml is not read.*optional=True"):
+        with pytest.raises(NotFoundError, match=r"app\.yml is not read.*make its source `optional`"):
             api.config.Manager("app", {"port": 1}, path=path).read()
 
 
