@@ -104,7 +104,7 @@ async fn a_named_file_that_is_missing_fails_the_start_and_is_not_created() {
                 [manager.read().await.err(), manager.start_watch().await.err(), manager.set("host", "b").await.err()];
             for error in errors.map(|error| error.expect(why)) {
                 let is_named = |part: &&str| error.to_string().contains(part);
-                let parts = [missing.to_str().expect("UTF-8"), why, "optional=True"];
+                let parts = [missing.to_str().expect("UTF-8"), why, "`optional`"];
                 assert!(error.kind() == ErrorKind::NotFound && parts.iter().all(is_named), "{error}");
             }
         }
