@@ -316,5 +316,5 @@ static inline gocore_etcd_config_manager *a_config_manager(struct call *call)
 static inline void change_config(void *user_data, const char *json, gocore_etcd_config_draft *draft)
 {
     (void)user_data, (void)json;
-    gocore_etcd_config_draft_set(draft, "{\"a\": 5}");
+    gocore_etcd_config_draft_set(draft, "{\"a\": 5, \"b\": 1}");
 }
