@@ -287,3 +287,19 @@ def test_a_dump_without_aliases_stores_no_value_of_a_higher_layer(make_manager, 
     after = settings.set("db", {**before.model_dump(mode=mode), "pool": 8}).db
     assert after == before.model_copy(update={"pool": 8})
     assert base.load().nested() == {"db": {"pool": 8, "zone": "a"}}
+
+
+@pytest.mark.parametrize("kind", [pydantic.SecretStr, pydantic.AnyUrl, list[pydantic.SecretStr]])
+def test_a_dump_without_aliases_stores_no_object_of_a_higher_layer(make_manager, base, monkeypatch, kind):
+    class Db(pydantic.BaseModel):
+        dsn: kind | None = pydantic.Field(None, alias="url")
+        pool: int = 1
+
+    class Settings(pydantic.BaseModel):
+        db: Db = Db()
+
+    monkeypatch.setenv("APP_DB_URL", "https://hush.test/a" if isinstance(kind, type) else '["hush"]')
+    base.save({"db": {"pool": 2}})
+    settings = make_manager(Settings, source=base, environment=True)
+    settings.set("db", {**settings.read().db.model_dump(), "pool": 8})
+    assert base.load().nested() == {"db": {"pool": 8}}

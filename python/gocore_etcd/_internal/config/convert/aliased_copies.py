@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Any
 
 from gocore_etcd._internal.config.convert.contents import plain
 from gocore_etcd._internal.config.convert.declared import fields, is_section
-from gocore_etcd._internal.config.convert.raw_value import normalize_name, value_at
+from gocore_etcd._internal.config.convert.raw_value import MISSING, normalize_name, value_at
 
 if TYPE_CHECKING:
     from gocore_etcd._native import Document
@@ -56,4 +56,11 @@ def _is_copy(given: object, had: object, under_its_name: object) -> bool:
     """Whether it is, or may contain, what the program had from a value under another name."""
     if isinstance(given, dict):
         return not isinstance(under_its_name, dict)
-    return bool(plain(had) == plain(given) != under_its_name)
+    return _as_stored(had) == _as_stored(given) != under_its_name
+
+
+def _as_stored(value: Any) -> object:
+    """Return a value as a layer would have it, also if only pydantic can write it, as a secret or a URL."""
+    if hasattr(value, "get_secret_value"):
+        value = value.get_secret_value()
+    return str(value) if (written := plain(value)) is MISSING else written
