@@ -16,7 +16,7 @@ use serde::de::{DeserializeOwned, Deserializer, Error as _, Expected, Unexpected
 use super::tree::json;
 use super::tree::raw_value::{RawMap, RawValue};
 use super::tree::value::{Map, Value};
-use super::yaml::is_long_integer;
+use super::formats::yaml::is_long_integer;
 use access::Variant;
 use entries::Entries;
 use fields::Fields;

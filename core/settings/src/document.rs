@@ -17,7 +17,8 @@ use super::tree::path::Node;
 use super::tree::path_limit::check_paths;
 use super::tree::raw_value::{RawMap, RawValue};
 use super::tree::value::{Map, Value};
-use super::{de, ser, yaml};
+use super::formats::{ParsedText, yaml};
+use super::{de, ser};
 use common::error::{Error, ErrorKind, Result};
 
 const OP: &str = "config.document";
@@ -239,7 +240,7 @@ impl Document {
 
     /// # Errors
     /// `no_map` if the text is neither a map nor empty, or why it is too large.
-    pub(crate) fn from_parsed(parsed: yaml::ParsedYaml, no_map: &str) -> Result<Self, String> {
+    pub(crate) fn from_parsed(parsed: ParsedText, no_map: &str) -> Result<Self, String> {
         let document = match parsed.value {
             RawValue::Map(root) => check_paths(&root.entries).map(|()| Self::from_raw(root))?,
             RawValue::Scalar { value: Value::Null, .. } => Self::default(),

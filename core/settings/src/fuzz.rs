@@ -5,7 +5,7 @@ use super::file::{FileFormat, edit_text};
 use super::tree::letter_case::Matching;
 use super::tree::path::Path;
 use super::tree::value::Value;
-use super::yaml::{Heirs, edit_document};
+use super::formats::yaml::{Heirs, edit_document};
 use common::duration::{format_duration, parse_duration};
 
 /// The text before the first NUL, its document, and the text after the NUL.

@@ -8,7 +8,7 @@
 //!
 //! # Layout
 //! - `tree`: values, their names and paths; `document`, `lookup`: a whole tree, as programs see it
-//! - `yaml`: text to values and back; `de`, `ser`, `duration`: values to Rust types and back
+//! - `formats`: YAML, JSON and TOML to values and back; `de`, `ser`, `duration`: values to Rust types and back
 //! - `source`: the trait; `watched`: what differs between two documents of a watch
 //! - `file`: the source in a YAML, JSON or TOML file, or in a directory of secrets
 //! - `custom`: a source that is written in C, C++ or Python; Rust programs implement [`Source`]
@@ -65,6 +65,7 @@ pub mod document;
 pub mod duration;
 pub mod edit;
 pub mod file;
+pub mod formats;
 pub mod fuzz;
 pub mod lookup;
 pub mod manager;
@@ -74,7 +75,6 @@ mod ser;
 pub mod source;
 pub mod tree;
 pub mod watched;
-pub mod yaml;
 
 pub use document::Document;
 pub use file::{FileFormat, FileSource};

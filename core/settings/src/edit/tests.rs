@@ -3,7 +3,7 @@ use proptest::prelude::*;
 use super::*;
 use crate::tree::change::tests::apply;
 use crate::tree::letter_case::NAMES_READ;
-use crate::yaml;
+use crate::formats::yaml;
 
 fn map(text: &str) -> Map {
     match yaml::parse(text) {

@@ -3,12 +3,11 @@
 use std::path::Path;
 use std::str::FromStr;
 
-use super::{json, toml};
 use crate::tree::path::Path as KeyPath;
 use crate::tree::raw_value::{Entries, RawMap, RawValue};
 use crate::tree::value::Value;
 use crate::tree::value_kind::ValueKind;
-use crate::yaml;
+use crate::formats::{json, toml, yaml};
 use common::error::{Error, Result};
 
 /// The format of a settings file. `parse` takes `yaml`, `yml`, `json` and `toml`, in any letter case.

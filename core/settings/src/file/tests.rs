@@ -6,7 +6,8 @@ use std::path::PathBuf;
 use tempfile::TempDir;
 
 use super::*;
-use crate::{Value, yaml};
+use crate::Value;
+use crate::formats::yaml;
 
 struct Fixture {
     directory: TempDir,

@@ -1,12 +1,12 @@
 //! Reads and edits the text in the bytes of a file, and keeps their encoding.
 
 use super::format::FileFormat;
-use super::{json, toml};
 use crate::document::Document;
 use crate::tree::path::PathList;
 use crate::tree::raw_value::{RawMap, RawValue};
 use crate::watched::Watched;
-use crate::yaml::{self, EditError, Heirs, ParsedYaml, Place, YamlError};
+use crate::formats::yaml::{self, Heirs};
+use crate::formats::{EditError, MAX_BYTES, ParsedText, Place, TextError, json, toml, too_long};
 use common::encoding::{Encoding, decode_text};
 use common::error::{Error, ErrorKind, Result};
 
@@ -17,17 +17,17 @@ pub(super) struct FileText {
 }
 
 /// Fails at the first byte that is invalid in the file's encoding, also in a comment.
-pub(super) fn decode(bytes: &[u8]) -> Result<FileText, YamlError> {
+pub(super) fn decode(bytes: &[u8]) -> Result<FileText, TextError> {
     let mut text = String::new();
     match decode_text(bytes, &mut text) {
         Ok(encoding) => Ok(FileText { text, encoding }),
         // Reading may have stopped inside a character. The parser refuses the text for its length.
-        Err(_) if text.len() > yaml::MAX_BYTES => Ok(FileText { text, encoding: Encoding::Utf8 }),
+        Err(_) if text.len() > MAX_BYTES => Ok(FileText { text, encoding: Encoding::Utf8 }),
         Err(why) => {
             let text = text.replace("\r\n", "\n");
             let lines = text.split(['\n', '\r']);
             let column = lines.clone().next_back().unwrap_or_default().chars().count() + 1;
-            Err(YamlError { line: lines.count(), column, what: format!("the text is {why}") })
+            Err(TextError { line: lines.count(), column, what: format!("the text is {why}") })
         }
     }
 }
@@ -118,21 +118,21 @@ fn add_lost_blanks(map: &RawMap, other: &RawMap, paths: &mut PathList) {
 
 impl FileText {
     /// YAML is parsed as Go's yaml.v2 does it.
-    pub(super) fn parse(&self, format: FileFormat) -> Result<ParsedYaml, YamlError> {
+    pub(super) fn parse(&self, format: FileFormat) -> Result<ParsedText, TextError> {
         let text = &self.text;
         let entries = match format {
             FileFormat::Yaml => return yaml::read_file(text).map_err(|error| self.improve_whitespace_error(error)),
-            _ if text.len() > yaml::MAX_BYTES => return Err(yaml::too_long()),
+            _ if text.len() > MAX_BYTES => return Err(too_long()),
             _ if text.trim().is_empty() => return yaml::read_file(""),
             FileFormat::Json => json::read(text),
             FileFormat::Toml => toml::read(text),
         };
         let entries = entries.map_err(|error| self.name_unusual_space(error))?;
-        Ok(ParsedYaml { value: RawValue::map(entries), warnings: Vec::new(), first_unread: None })
+        Ok(ParsedText { value: RawValue::map(entries), warnings: Vec::new(), first_unread: None })
     }
 
     /// JSON and TOML have no such space outside of strings and comments, but an editor does not show it.
-    fn name_unusual_space(&self, mut error: YamlError) -> YamlError {
+    fn name_unusual_space(&self, mut error: TextError) -> TextError {
         let line = self.text.split('\n').nth(error.line.saturating_sub(1)).unwrap_or_default();
         if let Some(at) = line.chars().position(|c| c.is_whitespace() && !c.is_ascii()) {
             error.what += &format!("; also check the no-break or wide space in column {}", at + 1);
@@ -141,7 +141,7 @@ impl FileText {
     }
 
     /// Improves an error that is caused by a tab or an unusual space. The parser reports a position before or after it.
-    fn improve_whitespace_error(&self, error: YamlError) -> YamlError {
+    fn improve_whitespace_error(&self, error: TextError) -> TextError {
         let tab = |line: &str| {
             let content = line.trim_start();
             let has_tab = line[..line.len() - content.len()].contains('\t');
@@ -149,7 +149,7 @@ impl FileText {
         };
         let lines = || (1..).zip(self.text.lines()).skip(error.line.saturating_sub(2));
         let found =
-            |what: &str, (line, column): (usize, usize)| YamlError { line, column: column + 1, what: what.to_owned() };
+            |what: &str, (line, column): (usize, usize)| TextError { line, column: column + 1, what: what.to_owned() };
         if error.what.contains("tab")
             && let Some(place) = lines().find_map(|(at, line)| Some((at, tab(line)?)))
         {
@@ -157,7 +157,7 @@ impl FileText {
         }
         // Such a space may be harmless, as in a comment, so the parser's error stays.
         match lines().take(2).find_map(|(at, line)| yaml::unusual_space_in_line(at, line)) {
-            Some(hint) => YamlError { what: format!("{}; also check {hint}", error.what), ..error },
+            Some(hint) => TextError { what: format!("{}; also check {hint}", error.what), ..error },
             None => error,
         }
     }

@@ -11,7 +11,8 @@ use crate::document::Document;
 use crate::patch::Patch;
 use crate::tree::flatten::{check_depth, check_size};
 use crate::tree::raw_value::RawMap;
-use crate::yaml::{EditError, Heirs};
+use crate::formats::EditError;
+use crate::formats::yaml::Heirs;
 use common::error::{Error, ErrorKind, Result};
 
 /// How often a file is changed again if other programs keep saving it.

@@ -8,7 +8,7 @@ use std::fmt::Write;
 use settings::tree::flatten::MAX_DEPTH;
 use settings::tree::letter_case::lower;
 use settings::tree::raw_value::RawValue;
-use settings::yaml;
+use settings::formats::yaml;
 
 pub(super) const COMMENT_START: &str = " # [";
 

@@ -8,7 +8,7 @@ use crate::document::Document;
 use crate::file::text;
 use crate::tree::value::Map;
 use crate::tree::value::tests::{any_document, any_value};
-use crate::yaml::Heirs;
+use crate::formats::yaml::Heirs;
 
 const FORMATS: [FileFormat; 3] = [FileFormat::Yaml, FileFormat::Json, FileFormat::Toml];
 

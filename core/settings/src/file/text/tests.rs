@@ -65,7 +65,7 @@ fn utf16_without_a_byte_order_mark_is_refused() {
 
 #[test]
 fn a_long_file_that_was_read_up_to_half_a_character_is_refused_for_its_length() {
-    let error = read(&[&vec![b'a'; yaml::MAX_BYTES + 1][..], b"\xc3"].concat()).unwrap_err();
+    let error = read(&[&vec![b'a'; MAX_BYTES + 1][..], b"\xc3"].concat()).unwrap_err();
     assert!(error.contains("longer than"), "{error}");
 }
 

@@ -5,7 +5,7 @@ use proptest::prelude::*;
 use super::*;
 use crate::tree::raw_value::Variant;
 use crate::tree::value::Map;
-use crate::yaml;
+use crate::formats::yaml;
 
 /// Parses a document from YAML, keeping the text in which each value was written.
 pub(in crate::manager) fn raw(text: &str) -> RawMap {

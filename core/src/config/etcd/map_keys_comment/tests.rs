@@ -4,7 +4,7 @@ use super::*;
 use crate::config::arbitrary::{any_text, any_value};
 use settings::document::Document;
 use settings::tree::value::Value;
-use settings::yaml::write_inline;
+use settings::formats::yaml::write_inline;
 
 proptest! {
     /// A name is the list of map keys that lead to a value, in their original letter case.

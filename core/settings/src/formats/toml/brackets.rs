@@ -10,7 +10,7 @@ use toml_edit::{InlineTable, Value as Toml};
 use super::{is_spelling_of, write};
 use crate::tree::path::Node;
 use crate::tree::raw_value::{Entries, RawValue};
-use crate::yaml::{Step, list_steps};
+use crate::formats::align::{self, Step};
 
 /// What becomes of an item of a list, or of an entry of an inline table.
 enum Edit {
@@ -38,7 +38,7 @@ impl Values<'_> {
             }
             (Toml::Array(array), _, Some(new)) => {
                 let old = old.items()?;
-                for step in list_steps(old, new) {
+                for step in align::steps(old, new) {
                     edits.push(match step {
                         Step::Change(at, to) => {
                             let item = array.get(at)?;

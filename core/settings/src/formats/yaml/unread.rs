@@ -4,7 +4,7 @@
 
 use granit_parser::{Event, ScalarStyle, ScanError, Span, Tag};
 
-use super::YamlError;
+use crate::formats::TextError;
 
 /// How many places are named for one text.
 pub(super) const MAX_UNREAD: usize = 10;
@@ -39,17 +39,17 @@ pub(super) fn unknown_tag(tag: &Tag, span: Span) -> Option<(usize, usize)> {
     (!is_known && !is_bare_exclamation_mark).then(|| (position.line(), position.col() + 1))
 }
 
-pub(super) fn tag_error(&(line, column): &(usize, usize)) -> YamlError {
+pub(super) fn tag_error(&(line, column): &(usize, usize)) -> TextError {
     let what = "the word with '!' is a tag, which is not read: remove it, or if it belongs to the value, put the \
                 value in quotes, including that word; for the variant of an enum, write `{Name: …}` in place of \
                 `!Name …`";
-    YamlError { line, column, what: what.into() }
+    TextError { line, column, what: what.into() }
 }
 
 /// For the first further document with content. `events` are those after the end of the first document.
 pub(super) fn second_document<'a>(
     events: impl Iterator<Item = Result<(Event<'a>, Span), ScanError>>,
-) -> Option<YamlError> {
+) -> Option<TextError> {
     let mut start = None;
     for event in events {
         let position = match &event {
@@ -64,7 +64,7 @@ pub(super) fn second_document<'a>(
         };
         if let Some(position) = position {
             let what = "a second document starts here, but only one is read: remove this '---', or split the file";
-            return Some(YamlError { line: position.line(), column: position.col() + 1, what: what.to_owned() });
+            return Some(TextError { line: position.line(), column: position.col() + 1, what: what.to_owned() });
         }
     }
     None

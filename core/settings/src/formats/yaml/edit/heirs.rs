@@ -2,11 +2,11 @@
 
 use std::collections::BTreeSet;
 
-use super::EditError;
 use super::editor::Editor;
 use super::slots::Slot;
 use crate::tree::raw_value::Entries;
-use crate::yaml::read::{Kind, MAX_NODES, Node, Tree};
+use crate::formats::yaml::read::{Kind, Node, Tree};
+use crate::formats::{EditError, MAX_NODES};
 
 /// What an edit does if a change would also reach values that are to stay.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

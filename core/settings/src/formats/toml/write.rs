@@ -5,13 +5,13 @@ use toml_edit::{Key, Value as Toml};
 use crate::tree::path::Node;
 use crate::tree::raw_value::{Entries, RawValue};
 use crate::tree::value::Value;
-use crate::yaml::json_string;
+use crate::formats::json_string;
 use common::escape::escape;
 
 /// TOML has no `{}`, and a watch takes a blank file for a missing one.
 pub(super) const NO_VALUES: &str = "# no values\n";
 
-pub(in crate::file) fn document(entries: &Entries) -> String {
+pub(crate) fn document(entries: &Entries) -> String {
     if entries.is_empty() { NO_VALUES.to_owned() } else { body("", entries).trim_start().to_owned() }
 }
 

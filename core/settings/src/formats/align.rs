@@ -5,7 +5,7 @@ use crate::tree::raw_value::RawValue;
 
 /// What happens to the items of a list, in their order.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Step {
+pub(super) enum Step {
     /// The item at the first position becomes the one at the second. They may be equal.
     Change(usize, usize),
     Remove(usize),
@@ -13,7 +13,7 @@ pub(crate) enum Step {
 }
 
 /// Keeps as many items as possible in their lines. Between those, items are matched by position.
-pub(crate) fn steps(old: &[RawValue], new: &[RawValue]) -> Vec<Step> {
+pub(super) fn steps(old: &[RawValue], new: &[RawValue]) -> Vec<Step> {
     let (mut steps, mut at, mut to) = (Vec::new(), 0, 0);
     let origins = guess_origins(new, old, RawValue::value, /* finds_copies */ false);
     for (old_end, new_end) in in_order(&origins).into_iter().chain([(old.len(), new.len())]) {

@@ -5,9 +5,9 @@
 use super::editor::{Editor, EntryEdit};
 use super::slots::Slot;
 use crate::tree::raw_value::RawValue;
-use crate::yaml::read::{Node, skip_whitespace};
-use crate::yaml::write::{write_inline, write_key};
-use common::escape::escape_json;
+use crate::formats::yaml::read::{Node, skip_whitespace};
+use crate::formats::yaml::write::{write_inline, write_key};
+use crate::formats::json_string;
 
 impl Editor<'_> {
     pub(super) fn edit_in_brackets(
@@ -157,10 +157,4 @@ pub(crate) fn json(value: &RawValue) -> String {
         }
         scalar => scalar.as_written_str().map_or_else(|| write_inline(scalar), json_string),
     }
-}
-
-/// YAML does not accept all characters that JSON leaves unescaped.
-pub(crate) fn json_string(text: &str) -> String {
-    let json = escape_json(&serde_json::to_string(text).unwrap_or_default());
-    json.replace('\u{fffe}', "\\ufffe").replace('\u{ffff}', "\\uffff")
 }

@@ -1,16 +1,8 @@
 //! Finds where the entries of a document are written in its text.
 
-use super::read::{Kind, MAX_NODES, Node, Tree};
+use super::read::{Kind, Node, Tree};
 use crate::tree::path::index;
-
-/// Where an entry of a map is written.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Place {
-    /// The line of its key, from 1.
-    pub(crate) line: usize,
-    /// Whether its value has or contains an anchor (`&name`), through which other entries can use it.
-    pub(crate) has_anchor: bool,
-}
+use crate::formats::{MAX_NODES, Place};
 
 /// The place of each entry that these keys and indexes lead to. None for one that comes from an alias or from `<<`.
 pub(crate) fn places_of(text: &str, paths: &[Vec<String>]) -> Vec<Option<Place>> {

@@ -9,7 +9,7 @@ use crate::tree::value::tests::{any_document, any_value};
 use crate::tree::value::{Map, Value};
 
 /// Texts with the results of Go's package yaml.v2 2.4, written as `typed_notation` writes them.
-const VECTORS: &str = include_str!("../../../../tests/data/yaml_v2_vectors.json");
+const VECTORS: &str = include_str!("../../../../../tests/data/yaml_v2_vectors.json");
 
 fn typed_notation(value: &Value) -> String {
     let quoted = |text: &str| format!("str:{}", serde_json::to_string(text).unwrap());

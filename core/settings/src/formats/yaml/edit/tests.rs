@@ -5,8 +5,8 @@ use crate::document::Document;
 use crate::tree::change;
 use crate::tree::value::Map;
 use crate::tree::value::tests::any_text;
-use crate::yaml::parse;
-use crate::yaml::write::write_inline;
+use crate::formats::yaml::parse;
+use crate::formats::yaml::write::write_inline;
 
 fn map(text: &str) -> Map {
     match parse(text) {

@@ -12,13 +12,13 @@ use toml_edit::{Document, Item, Key, TableLike, Value as Toml};
 use toml_parser::Source;
 use toml_parser::lexer::TokenKind;
 
-pub(super) use self::edit::edit;
-pub(super) use self::write::document as write;
+pub(crate) use self::edit::edit;
+pub(crate) use self::write::document as write;
 use crate::tree::flatten::MAX_DEPTH;
 use crate::tree::path::index;
 use crate::tree::raw_value::{Entries, RawValue};
 use crate::tree::value::Value;
-use crate::yaml::{self, MAX_NODES, Place, YamlError};
+use super::{MAX_NODES, Place, TextError, yaml};
 
 /// `key = 1` and its line break are four tokens, and two nodes in YAML.
 const MAX_TOKENS: usize = 2 * MAX_NODES;
@@ -26,21 +26,21 @@ const MAX_TOKENS: usize = 2 * MAX_NODES;
 const TABLE_WEIGHT: usize = 16;
 const TOO_DEEP: &str = "nested too deeply";
 
-pub(super) fn read(text: &str) -> Result<Entries, YamlError> {
+pub(crate) fn read(text: &str) -> Result<Entries, TextError> {
     Reader { text }.table(parse(text)?.as_table(), None, 0)
 }
 
-fn parse(text: &str) -> Result<Document<&str>, YamlError> {
+fn parse(text: &str) -> Result<Document<&str>, TextError> {
     check_limits(text)?;
     // The error's `Display` would quote the line.
     Document::parse(text).map_err(|error| {
-        YamlError::at(text, error.span().unwrap_or_default().start, format!("not TOML: {}", error.message()))
+        TextError::at(text, error.span().unwrap_or_default().start, format!("not TOML: {}", error.message()))
     })
 }
 
 /// Refuses a text before toml_edit takes the memory for it. That limits brackets and the dots of a key separately, so
 /// both together could overflow the stack.
-fn check_limits(text: &str) -> Result<(), YamlError> {
+fn check_limits(text: &str) -> Result<(), TextError> {
     let mut tokens = 0;
     let mut depth = 0;
     // The depth at each open bracket.
@@ -63,10 +63,10 @@ fn check_limits(text: &str) -> Result<(), YamlError> {
         }
         // The dot of a number counts too, so the reader has the exact check.
         if depth > MAX_DEPTH + 1 {
-            return Err(YamlError::at(text, token.span().start(), TOO_DEEP));
+            return Err(TextError::at(text, token.span().start(), TOO_DEEP));
         }
         if tokens > MAX_TOKENS {
-            return Err(YamlError::at(text, token.span().start(), "too many values"));
+            return Err(TextError::at(text, token.span().start(), "too many values"));
         }
     }
     Ok(())
@@ -77,12 +77,12 @@ struct Reader<'a> {
 }
 
 impl Reader<'_> {
-    fn table(&self, table: &dyn TableLike, span: Option<Range<usize>>, depth: usize) -> Result<Entries, YamlError> {
+    fn table(&self, table: &dyn TableLike, span: Option<Range<usize>>, depth: usize) -> Result<Entries, TextError> {
         self.check_depth(span, depth)?;
         table.iter().map(|(key, item)| Ok((key.to_owned(), self.item(item, depth + 1)?))).collect()
     }
 
-    fn item(&self, item: &Item, depth: usize) -> Result<RawValue, YamlError> {
+    fn item(&self, item: &Item, depth: usize) -> Result<RawValue, TextError> {
         match item {
             Item::Value(value) => self.value(value, depth),
             Item::Table(table) => self.table(table, table.span(), depth).map(RawValue::map),
@@ -94,7 +94,7 @@ impl Reader<'_> {
         }
     }
 
-    fn value(&self, toml: &Toml, depth: usize) -> Result<RawValue, YamlError> {
+    fn value(&self, toml: &Toml, depth: usize) -> Result<RawValue, TextError> {
         match toml {
             Toml::InlineTable(table) => self.table(table, toml.span(), depth).map(RawValue::map),
             Toml::Array(items) => {
@@ -112,8 +112,8 @@ impl Reader<'_> {
     }
 
     /// For a table or a list. The document has the depth 0.
-    fn check_depth(&self, span: Option<Range<usize>>, depth: usize) -> Result<(), YamlError> {
-        if depth < MAX_DEPTH { Ok(()) } else { Err(YamlError::at(self.text, span.unwrap_or_default().start, TOO_DEEP)) }
+    fn check_depth(&self, span: Option<Range<usize>>, depth: usize) -> Result<(), TextError> {
+        if depth < MAX_DEPTH { Ok(()) } else { Err(TextError::at(self.text, span.unwrap_or_default().start, TOO_DEEP)) }
     }
 }
 
@@ -137,12 +137,12 @@ fn parse_scalar(text: &str) -> Value {
 }
 
 /// Whether `text`, without further quotes, is read as `value`.
-pub(super) fn is_spelling_of(text: &str, value: &Value) -> bool {
+pub(crate) fn is_spelling_of(text: &str, value: &Value) -> bool {
     parse_scalar(text) == *value
 }
 
 /// See [`yaml::places_of`].
-pub(super) fn places_of(text: &str, paths: &[Vec<String>]) -> Vec<Option<Place>> {
+pub(crate) fn places_of(text: &str, paths: &[Vec<String>]) -> Vec<Option<Place>> {
     let document = parse(text).ok();
     let line_ends: Vec<_> = text.match_indices('\n').map(|(at, _)| at).collect();
     let place_of = |keys: &Vec<String>| {

@@ -7,15 +7,12 @@ use granit_parser::{Event, Marker, Parser, ScalarStyle, Span, StructureStyle, Ta
 
 use super::hints::{self, from_scan_error};
 use super::separators::Separators;
-use super::{YamlError, dialect, resolve, spaces, unread, warnings};
+use super::{dialect, resolve, spaces, unread, warnings};
 use crate::tree::flatten::MAX_DEPTH;
 use crate::tree::json;
 use crate::tree::value::Value;
+use crate::formats::{MAX_BYTES, TextError, too_long};
 
-/// The maximum length of a text. etcd accepts 1.5 MiB per request, but a file could be of any size.
-pub(crate) const MAX_BYTES: usize = 16 << 20;
-/// The maximum number of nodes in a text. They use about 100 MB of memory while it is read.
-pub(crate) const MAX_NODES: usize = 1_000_000;
 /// How many unknown tags and misplaced comments, and how many unusual spaces, are reported.
 const MAX_WARNINGS: usize = 10;
 
@@ -31,15 +28,15 @@ pub(super) struct Tree<'a> {
     nodes: Vec<Node>,
     /// The positions of the anchors (`&name`), by the node that they belong to.
     pub(super) anchors: HashMap<usize, usize>,
-    pub(super) warnings: Vec<YamlError>,
+    pub(super) warnings: Vec<TextError>,
     /// A second document.
-    pub(super) unread: Vec<YamlError>,
+    pub(super) unread: Vec<TextError>,
     /// The line and column of each unknown tag, by the index of its node.
     pub(super) tags: BTreeMap<usize, (usize, usize)>,
     /// No-break and wide spaces that were probably meant as ordinary ones.
-    pub(super) unusual_spaces: Vec<YamlError>,
+    pub(super) unusual_spaces: Vec<TextError>,
     /// Set if text follows the document without a `---`. yaml.v2 ignores it, although it is not valid YAML.
-    pub(super) trailing_text: Option<YamlError>,
+    pub(super) trailing_text: Option<TextError>,
 }
 
 pub(super) struct Node {
@@ -83,8 +80,8 @@ impl Node {
         if let Kind::Map(_) | Kind::List(_) = self.kind { 8 } else { 1 + self.text_length() / 64 }
     }
 
-    pub(super) fn error(&self, what: impl Into<String>) -> YamlError {
-        YamlError { line: self.line, column: self.column, what: what.into() }
+    pub(super) fn error(&self, what: impl Into<String>) -> TextError {
+        TextError { line: self.line, column: self.column, what: what.into() }
     }
 }
 
@@ -103,7 +100,7 @@ impl<'a> Tree<'a> {
     }
 
     /// Reads the first document. Its root is the first node; a text without a document has no nodes.
-    pub(super) fn read(text: &'a str, max_nodes: usize) -> Result<Self, YamlError> {
+    pub(super) fn read(text: &'a str, max_nodes: usize) -> Result<Self, TextError> {
         let text_start =
             Node { line: 1, column: 1, start: 0, end: 0, is_flow: false, is_bare: false, kind: Kind::Merge };
         if text.len() > MAX_BYTES {
@@ -143,7 +140,7 @@ impl<'a> Tree<'a> {
         let trailing_text = match events.peek() {
             Some(Ok((Event::DocumentStart(/* has_marker */ false, _), span))) => {
                 let what = hints::TEXT_AFTER_DOCUMENT.to_owned();
-                Some(YamlError { line: span.start.line(), column: span.start.col() + 1, what })
+                Some(TextError { line: span.start.line(), column: span.start.col() + 1, what })
             }
             Some(Err(error)) => Some(from_scan_error(error)),
             _ => None,
@@ -165,19 +162,14 @@ impl<'a> Tree<'a> {
     }
 }
 
-/// The error for a text of more than [`MAX_BYTES`].
-pub(crate) fn too_long() -> YamlError {
-    YamlError { line: 1, column: 1, what: format!("the text is longer than {} MiB", MAX_BYTES >> 20) }
-}
-
 /// Refuses a byte-order mark at the start of a line other than the first.
-fn check_byte_order_marks(text: &str) -> Result<(), YamlError> {
+fn check_byte_order_marks(text: &str) -> Result<(), TextError> {
     let Some((at, _)) = text.match_indices('\u{feff}').find(|(at, _)| text[..*at].ends_with(['\n', '\r'])) else {
         return Ok(());
     };
     let line = 1 + text[..at].matches(['\n', '\r']).count() - text[..at].matches("\r\n").count();
     let what = "an invisible byte-order mark, which joining two files leaves: remove it".to_owned();
-    Err(YamlError { line, column: 1, what })
+    Err(TextError { line, column: 1, what })
 }
 
 fn offset(place: Marker) -> usize {
@@ -209,15 +201,15 @@ struct Reader<'a> {
     anchors: HashMap<usize, usize>,
     /// The position of each anchor in the text, by the index of its node.
     anchor_positions: HashMap<usize, usize>,
-    warnings: Vec<YamlError>,
+    warnings: Vec<TextError>,
     tags: BTreeMap<usize, (usize, usize)>,
-    unusual_spaces: Vec<YamlError>,
+    unusual_spaces: Vec<TextError>,
     max_nodes: usize,
 }
 
 impl Reader<'_> {
     /// Returns false at the end of the document.
-    fn handle_event(&mut self, event: Event<'_>, span: Span) -> Result<bool, YamlError> {
+    fn handle_event(&mut self, event: Event<'_>, span: Span) -> Result<bool, TextError> {
         let (line, column) = (span.start.line(), span.start.col() + 1);
         let (start, end) = self.extent(&event, span);
         let node = |kind| Node { line, column, start, end, is_flow: false, is_bare: false, kind };
@@ -341,7 +333,7 @@ impl Reader<'_> {
             && self.nodes.last().is_some_and(|key| key.line == line)
     }
 
-    fn begin(&mut self, node: Node, style: StructureStyle, anchor: usize) -> Result<(), YamlError> {
+    fn begin(&mut self, node: Node, style: StructureStyle, anchor: usize) -> Result<(), TextError> {
         if self.open.len() == MAX_DEPTH {
             return Err(node.error("nested too deeply"));
         }
@@ -363,7 +355,7 @@ impl Reader<'_> {
         }
     }
 
-    fn add(&mut self, node: Node, anchor: usize) -> Result<usize, YamlError> {
+    fn add(&mut self, node: Node, anchor: usize) -> Result<usize, TextError> {
         let index = self.nodes.len();
         if index == self.max_nodes {
             return Err(node.error("too many values"));

@@ -3,32 +3,23 @@
 use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
 
-use super::read::{Kind, MAX_NODES, Node, Tree};
+use super::read::{Kind, Node, Tree};
 use super::unread::{MAX_UNREAD, tag_error};
 use super::write::write_inline;
-use super::{YamlError, expansion, hints, resolve, tagged};
+use super::{expansion, hints, resolve, tagged};
 use crate::tree::flatten::MAX_DEPTH;
 use crate::tree::raw_value::{Entries, RawValue};
 use crate::tree::value::Value;
+use crate::formats::{MAX_NODES, ParsedText, TextError};
 
 /// How many values aliases may add. Go's yaml.v2 has a similar limit. Maps and long strings count as several.
 const MAX_VALUES_FROM_ALIASES: usize = 400_000;
-
-/// The result of parsing a YAML text.
-pub struct ParsedYaml {
-    /// The root of the document.
-    pub value: RawValue,
-    /// Warnings about probable mistakes in a text that is still valid.
-    pub warnings: Vec<YamlError>,
-    /// The first of them that names text which is not read.
-    pub first_unread: Option<YamlError>,
-}
 
 /// Returns the value of the first document in a text, as yaml.v2 reads it. A text without a document is null.
 ///
 /// Keys that are not strings are converted to the string that was written: `true`, `1`, `1.5`, `null`.
 /// The error for an entry with the key `replaced`. `later_key` is the same key again, or a `<<`.
-fn replaced_entry(replaced: &Node, later_key: &Node) -> YamlError {
+fn replaced_entry(replaced: &Node, later_key: &Node) -> TextError {
     let line = replaced.line;
     later_key.error(match later_key.kind {
         Kind::Merge => format!("this '<<' replaces the value in line {line}: move '<<' above it, or remove that value"),
@@ -37,12 +28,12 @@ fn replaced_entry(replaced: &Node, later_key: &Node) -> YamlError {
 }
 
 #[cfg(test)]
-pub(crate) fn parse(text: &str) -> Result<Value, YamlError> {
+pub(crate) fn parse(text: &str) -> Result<Value, TextError> {
     read(text).map(|parsed| parsed.value.value())
 }
 
 /// Parses a text, and keeps the text of each scalar.
-pub fn read(text: &str) -> Result<ParsedYaml, YamlError> {
+pub fn read(text: &str) -> Result<ParsedText, TextError> {
     UnexpandedYaml::read(text)?.expand()
 }
 
@@ -61,13 +52,13 @@ pub fn read_word(text: &str) -> Option<RawValue> {
 }
 
 /// As [`read`], for a text that a person has written: all of it must be valid, and be read.
-pub(crate) fn read_whole(text: &str) -> Result<ParsedYaml, YamlError> {
+pub(crate) fn read_whole(text: &str) -> Result<ParsedText, TextError> {
     expand_whole(Tree::read(text, MAX_NODES)?)
 }
 
 /// As [`read_whole`], for a text that may have been pasted: it also warns of unusual spaces. An unknown tag below a
 /// key is no error, because the value may belong to another program: the map has it in `partly_read`.
-pub(crate) fn read_file(text: &str) -> Result<ParsedYaml, YamlError> {
+pub(crate) fn read_file(text: &str) -> Result<ParsedText, TextError> {
     let mut tree = Tree::read(text, MAX_NODES)?;
     tree.warnings.append(&mut tree.unusual_spaces);
     let is_map_with_tags = !tree.tags.is_empty() && matches!(root(&tree), Ok(RawValue::Map(_)));
@@ -82,7 +73,7 @@ pub(crate) fn read_file(text: &str) -> Result<ParsedYaml, YamlError> {
     Ok(parsed)
 }
 
-fn expand_whole(mut tree: Tree<'_>) -> Result<ParsedYaml, YamlError> {
+fn expand_whole(mut tree: Tree<'_>) -> Result<ParsedText, TextError> {
     if let Some(error) = tree.trailing_text.take() {
         return Err(error);
     }
@@ -95,7 +86,7 @@ pub struct UnexpandedYaml<'a>(Tree<'a>);
 
 impl<'a> UnexpandedYaml<'a> {
     /// Parses a text. Its aliases are not expanded yet.
-    pub fn read(text: &'a str) -> Result<Self, YamlError> {
+    pub fn read(text: &'a str) -> Result<Self, TextError> {
         Tree::read(text, MAX_NODES).map(Self)
     }
 
@@ -105,32 +96,32 @@ impl<'a> UnexpandedYaml<'a> {
     }
 
     /// Replaces each alias by the value of its anchor.
-    pub fn expand(self) -> Result<ParsedYaml, YamlError> {
+    pub fn expand(self) -> Result<ParsedText, TextError> {
         let Self(tree) = self;
         let (value, mut unread) = root_with_unread(&tree)?;
         unread.extend(tree.tags.values().take(MAX_UNREAD).map(tag_error).chain(tree.unread));
         unread.sort_by_key(|it| (it.line, it.column));
-        Ok(ParsedYaml { value, first_unread: unread.first().cloned(), warnings: [unread, tree.warnings].concat() })
+        Ok(ParsedText { value, first_unread: unread.first().cloned(), warnings: [unread, tree.warnings].concat() })
     }
 }
 
 /// The value of a document.
-pub(super) fn root(tree: &Tree<'_>) -> Result<RawValue, YamlError> {
+pub(super) fn root(tree: &Tree<'_>) -> Result<RawValue, TextError> {
     root_with_unread(tree).map(|(value, _)| value)
 }
 
-fn root_with_unread(tree: &Tree<'_>) -> Result<(RawValue, Vec<YamlError>), YamlError> {
+fn root_with_unread(tree: &Tree<'_>) -> Result<(RawValue, Vec<TextError>), TextError> {
     let is_empty = tree.nodes().is_empty();
     if is_empty && tree.text.lines().any(|line| line.trim_start_matches(' ').starts_with('\t')) {
         // yaml.v2 reads a tab here as the start of a value.
-        return Err(YamlError { line: 1, column: 1, what: "a tab and no value".to_owned() });
+        return Err(TextError { line: 1, column: 1, what: "a tab and no value".to_owned() });
     }
     let mut decoder = Decoder::new(tree);
     Ok((decoder.value_at(0)?, decoder.unread))
 }
 
 /// The value of one node.
-pub(super) fn value_at(tree: &Tree<'_>, index: usize) -> Result<RawValue, YamlError> {
+pub(super) fn value_at(tree: &Tree<'_>, index: usize) -> Result<RawValue, TextError> {
     Decoder::new(tree).value_at(index)
 }
 
@@ -143,7 +134,7 @@ struct Decoder<'a> {
     /// The maps that aliases have led to, by their node and depth, each with the weight of its content.
     aliased_maps: HashMap<(*const Node, usize), (Entries, usize)>,
     /// The entries that later ones replace.
-    unread: Vec<YamlError>,
+    unread: Vec<TextError>,
 }
 
 impl<'a> Decoder<'a> {
@@ -151,7 +142,7 @@ impl<'a> Decoder<'a> {
         Self { tree, alias_depth: 0, values_from_aliases: 0, aliased_maps: HashMap::new(), unread: Vec::new() }
     }
 
-    fn value_at(&mut self, index: usize) -> Result<RawValue, YamlError> {
+    fn value_at(&mut self, index: usize) -> Result<RawValue, TextError> {
         match self.tree.node(index) {
             Some(node) => self.value(node, 0),
             None => Ok(RawValue::Scalar { value: Value::Null, text: Some(String::new()) }),
@@ -164,7 +155,7 @@ impl<'a> Decoder<'a> {
     }
 
     /// Refuses a node if aliases make the document too large, or nest it more deeply than the text does.
-    fn check_limits(&mut self, node: &Node, depth: usize) -> Result<(), YamlError> {
+    fn check_limits(&mut self, node: &Node, depth: usize) -> Result<(), TextError> {
         if self.alias_depth > 0 {
             self.values_from_aliases += node.weight();
             if self.values_from_aliases > MAX_VALUES_FROM_ALIASES {
@@ -174,7 +165,7 @@ impl<'a> Decoder<'a> {
         if depth > MAX_DEPTH { Err(node.error("nested too deeply")) } else { Ok(()) }
     }
 
-    fn value(&mut self, node: &'a Node, depth: usize) -> Result<RawValue, YamlError> {
+    fn value(&mut self, node: &'a Node, depth: usize) -> Result<RawValue, TextError> {
         self.check_limits(node, depth)?;
         match &node.kind {
             Kind::Scalar(value) => Ok(RawValue::Scalar { value: value.clone(), text: self.source_text(node, value) }),
@@ -191,7 +182,7 @@ impl<'a> Decoder<'a> {
     }
 
     /// All aliases of a map share its entries.
-    fn aliased_map(&mut self, node: &Node, children: &'a [usize], depth: usize) -> Result<Entries, YamlError> {
+    fn aliased_map(&mut self, node: &Node, children: &'a [usize], depth: usize) -> Result<Entries, TextError> {
         let (key, before) = ((std::ptr::from_ref(node), depth), self.values_from_aliases);
         if let Some((entries, weight)) = self.aliased_maps.get(&key)
             && before + weight <= MAX_VALUES_FROM_ALIASES
@@ -204,7 +195,7 @@ impl<'a> Decoder<'a> {
         Ok(entries)
     }
 
-    fn map(&mut self, children: &'a [usize], depth: usize) -> Result<Entries, YamlError> {
+    fn map(&mut self, children: &'a [usize], depth: usize) -> Result<Entries, TextError> {
         let name = |index: &usize| match &self.tree.node(*index)?.kind {
             Kind::Scalar(Value::Text(name)) => Some(name),
             _ => None,
@@ -242,8 +233,8 @@ impl<'a> Decoder<'a> {
     fn with_alias_target<T>(
         &mut self,
         alias: &'a Node,
-        then: impl FnOnce(&mut Self, &'a Node) -> Result<T, YamlError>,
-    ) -> Result<T, YamlError> {
+        then: impl FnOnce(&mut Self, &'a Node) -> Result<T, TextError>,
+    ) -> Result<T, TextError> {
         let Kind::Alias(target) = alias.kind else { return then(self, alias) };
         let target = self.tree.node(target).ok_or_else(|| alias.error(hints::UNKNOWN_ANCHOR))?;
         self.alias_depth += 1;
@@ -253,7 +244,7 @@ impl<'a> Decoder<'a> {
     }
 
     /// Adds entries in the order of the text. Later keys replace earlier ones, and so do merged keys.
-    fn add_entries(&mut self, map: &mut Entries, entries: &'a [usize], depth: usize) -> Result<(), YamlError> {
+    fn add_entries(&mut self, map: &mut Entries, entries: &'a [usize], depth: usize) -> Result<(), TextError> {
         let mut entries = self.children(entries);
         // The key of each entry that is written in this map itself, and is not replaced so far.
         let mut written = BTreeMap::new();
@@ -287,7 +278,7 @@ impl<'a> Decoder<'a> {
         }
     }
 
-    fn merge(&mut self, map: &mut Entries, value: &'a Node, depth: usize) -> Result<(), YamlError> {
+    fn merge(&mut self, map: &mut Entries, value: &'a Node, depth: usize) -> Result<(), TextError> {
         if let Kind::List(items) = &value.kind {
             // The first map of a list has precedence.
             let items: Vec<&Node> = self.children(items).collect();
@@ -296,7 +287,7 @@ impl<'a> Decoder<'a> {
         self.merge_one(map, value, depth)
     }
 
-    fn merge_one(&mut self, map: &mut Entries, value: &'a Node, depth: usize) -> Result<(), YamlError> {
+    fn merge_one(&mut self, map: &mut Entries, value: &'a Node, depth: usize) -> Result<(), TextError> {
         self.check_limits(value, depth)?;
         self.with_alias_target(value, |this, target| match &target.kind {
             Kind::Map(entries) => this.add_entries(map, entries, depth),

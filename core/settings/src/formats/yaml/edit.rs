@@ -1,10 +1,9 @@
 //! Changes the values of a YAML text and keeps the rest as it was written: comments, order, quotes and line endings.
 //!
-//! `slots` finds where the entries of a map or list are in the text, `align` matches a list's old items with its new
-//! ones, and `editor`, `block` (YAML's block style), `brackets` (flow style) and `replace` change the text. `heirs`
-//! finds the changes that would rewrite what inherits from an anchor.
+//! `slots` finds where the entries of a map or list are in the text, and `editor`, `block` (YAML's block style),
+//! `brackets` (flow style) and `replace` change the text. `heirs` finds the changes that would rewrite what inherits
+//! from an anchor.
 
-mod align;
 mod block;
 mod brackets;
 mod editor;
@@ -12,28 +11,19 @@ mod heirs;
 mod replace;
 mod slots;
 
-pub(crate) use self::align::{Step, steps as list_steps};
-pub(crate) use self::brackets::{json as write_json, json_string};
+pub(crate) use self::brackets::json as write_json;
 use self::editor::{Editor, MergeKeys};
 pub(crate) use self::heirs::Heirs;
 use super::decode;
 use super::layout::Layout;
-use super::read::{Kind, MAX_NODES, Tree};
+use super::read::{Kind, Tree};
 use crate::tree::raw_value::{Entries, RawMap, RawValue};
 use crate::tree::value::Value;
+use crate::formats::{EditError, MAX_NODES};
 
 /// The maximum number of editing passes. One is enough, unless a change has an effect elsewhere: on the aliases of a
 /// value, or on a string at the end of the file.
 const MAX_PASSES: usize = 4;
-
-/// Why a text cannot be changed.
-#[derive(Debug, PartialEq, Eq)]
-pub(crate) enum EditError {
-    /// The editor has found no way to keep the rest of the text.
-    Impossible,
-    /// The change would rewrite what inherits from the anchors in these lines.
-    Heirs(Vec<usize>),
-}
 
 /// Changes the text so that it has the values of `new`, and the text of each scalar that has one there. New entries are
 /// added at the end of their map. No comment is removed, except on the lines of removed values.

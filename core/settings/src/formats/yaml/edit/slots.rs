@@ -1,8 +1,8 @@
 //! Finds the places of the entries of a map or the items of a list in the text.
 
-use crate::yaml::decode::key_text;
-use crate::yaml::layout::Layout;
-use crate::yaml::read::{Kind, Node, Tree, skip_whitespace};
+use crate::formats::yaml::decode::key_text;
+use crate::formats::yaml::layout::Layout;
+use crate::formats::yaml::read::{Kind, Node, Tree, skip_whitespace};
 
 /// The place of one entry or item.
 pub(super) struct Slot<'a> {

@@ -5,28 +5,29 @@ use std::fmt;
 
 use serde::de::{DeserializeSeed, Deserializer, Error, IgnoredAny, MapAccess, SeqAccess, Visitor};
 
+use super::yaml::{self, Heirs};
+use super::{EditError, MAX_NODES, TextError, json_string};
 use crate::tree::flatten::MAX_DEPTH;
 use crate::tree::json::blank_comments;
 use crate::tree::raw_value::{Entries, RawMap, RawValue};
 use crate::tree::value::Value;
-use crate::yaml::{self, EditError, Heirs, MAX_NODES, YamlError};
 
 /// Not by the reader of YAML, which takes `{"a": }` for null, and `{"a": tru}` for a string.
-pub(super) fn read(text: &str) -> Result<Entries, YamlError> {
+pub(crate) fn read(text: &str) -> Result<Entries, TextError> {
     let blanked = blank_comments(text, /* trailing_commas */ true);
     let json = blanked.as_deref().unwrap_or(text);
     let mut deserializer = serde_json::Deserializer::from_str(json);
     let mut reader = Reader { after_last_number: json, depth: 0, nodes: 0 };
     match reader.deserialize(&mut deserializer).and_then(|value| deserializer.end().map(|()| value)) {
         Ok(RawValue::Map(map)) => Ok(map.entries),
-        Ok(_) => Err(YamlError::at(text, 0, "the file must hold a JSON object")),
+        Ok(_) => Err(TextError::at(text, 0, "the file must hold a JSON object")),
         Err(error) => {
             let message = error.to_string();
             let what = message.rsplit_once(" at line ").map_or(&*message, |(what, _)| what);
             let what = if error.is_data() { what.to_owned() } else { format!("not JSON: {what}") };
             let lines_before = text.split_inclusive('\n').take(error.line().saturating_sub(1));
             let line_start: usize = lines_before.map(str::len).sum();
-            Err(YamlError::at(text, line_start + error.column().saturating_sub(1), what))
+            Err(TextError::at(text, line_start + error.column().saturating_sub(1), what))
         }
     }
 }
@@ -139,11 +140,11 @@ impl<'de> Visitor<'de> for &mut Reader<'_> {
     }
 }
 
-pub(super) fn is_valid(text: &str) -> bool {
+pub(crate) fn is_valid(text: &str) -> bool {
     serde_json::from_str::<IgnoredAny>(text).is_ok()
 }
 
-pub(super) fn edit(text: &str, wanted: &RawMap) -> Result<String, EditError> {
+pub(crate) fn edit(text: &str, wanted: &RawMap) -> Result<String, EditError> {
     // Without a key or a comment, the editor cannot tell that it is JSON.
     if text.chars().all(|c| c.is_whitespace() || matches!(c, '{' | '}')) {
         return Ok(write(&wanted.entries).replace('\n', if text.contains("\r\n") { "\r\n" } else { "\n" }));
@@ -151,7 +152,7 @@ pub(super) fn edit(text: &str, wanted: &RawMap) -> Result<String, EditError> {
     yaml::edit_document(text, wanted, Heirs::Keep)
 }
 
-pub(super) fn write(entries: &Entries) -> String {
+pub(crate) fn write(entries: &Entries) -> String {
     format!("{}\n", indented(&RawValue::map(entries.clone()), "\n"))
 }
 
@@ -161,7 +162,7 @@ fn indented(value: &RawValue, line: &str) -> String {
     let (parts, open, close): (Vec<_>, _, _) = match value {
         RawValue::List(items) if !items.is_empty() => (items.iter().map(|it| indented(it, &inner)).collect(), '[', ']'),
         RawValue::Map(map) if !map.entries.is_empty() => {
-            let entry = |(key, value): (&String, _)| format!("{}: {}", yaml::json_string(key), indented(value, &inner));
+            let entry = |(key, value): (&String, _)| format!("{}: {}", json_string(key), indented(value, &inner));
             (map.entries.iter().map(entry).collect(), '{', '}')
         }
         _ => return yaml::write_json(value),

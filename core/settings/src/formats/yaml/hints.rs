@@ -4,7 +4,7 @@
 
 use granit_parser::{ErrorKind, ScanError};
 
-use super::YamlError;
+use crate::formats::TextError;
 
 pub(super) const TEXT_AFTER_DOCUMENT: &str = "the settings have ended before this place: the first line may be \
     indented, a closing bracket or '...' may come too early, or this is INI or TOML instead of `name: value`";
@@ -13,10 +13,10 @@ pub(super) const UNKNOWN_ANCHOR: &str = "'*' refers to an anchor ('&name') that 
 pub(super) const COLLECTION_AS_KEY: &str = "a list or a map cannot be a key: if this is a template's placeholder such \
     as {{ name }}, fill it in, or else put the value in quotes";
 
-pub(super) fn from_scan_error(error: &ScanError) -> YamlError {
+pub(super) fn from_scan_error(error: &ScanError) -> TextError {
     let place = error.marker();
     let what = hint(error.kind()).map_or_else(|| error.kind().to_string(), str::to_owned);
-    YamlError { line: place.line(), column: place.col() + 1, what }
+    TextError { line: place.line(), column: place.col() + 1, what }
 }
 
 /// None where the parser's own message is clear, or the mistake is no everyday one.

@@ -11,10 +11,10 @@ use super::brackets::Values;
 use super::{Reader, parse, write};
 use crate::tree::path::Node;
 use crate::tree::raw_value::{Entries, RawValue};
-use crate::yaml::{Step, list_steps};
+use crate::formats::align::{self, Step};
 
 /// None if the text is not valid.
-pub(in crate::file) fn edit(text: &str, wanted: &Entries) -> Option<String> {
+pub(crate) fn edit(text: &str, wanted: &Entries) -> Option<String> {
     let newline = if text.split('\n').next()?.ends_with('\r') { "\r\n" } else { "\n" };
     if text.trim().is_empty() || text.trim() == write::NO_VALUES.trim() {
         return Some(write::document(wanted).replace('\n', newline));
@@ -105,7 +105,7 @@ impl Editor<'_> {
     fn list(&mut self, tables: &ArrayOfTables, path: String, old: &[RawValue], new: &[RawValue]) -> Option<()> {
         let name = Name { path, dotted: String::new() };
         let mut previous = None;
-        for step in list_steps(old, new) {
+        for step in align::steps(old, new) {
             match step {
                 Step::Change(at, to) => {
                     self.table(tables.get(at)?, &name, old[at].entries()?, new[to].entries()?)?;
