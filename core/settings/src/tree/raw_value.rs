@@ -53,7 +53,7 @@ pub enum RawValue {
 pub struct RawMap {
     /// The entries by key.
     pub entries: Entries,
-    /// Whether the map comes only from dots in a key of etcd. Where the program expects no map, the dots belong to the
+    /// Whether the map comes only from dots in a flat key. Where the program expects no map, the dots belong to the
     /// name of an entry.
     pub is_from_dotted_key: bool,
     /// Whether a higher layer has `null` in place of the map. Then it is null, if the program accepts that there.
@@ -63,9 +63,9 @@ pub struct RawMap {
     pub(crate) top_layer_keys: Option<Arc<Vec<String>>>,
     /// Whether this is a whole layer of environment variables or flags.
     pub(crate) is_from_variables: bool,
-    /// Whether this is a whole document from etcd or its cache.
-    pub is_from_etcd: bool,
-    /// In a whole document from etcd or a file, the values of which a part is not read.
+    /// Whether this is a whole document from a store with flat keys, which keeps each leaf under its dotted path.
+    pub has_flat_keys: bool,
+    /// In a whole document from a store or a file, the values of which a part is not read.
     pub partly_read: Option<Arc<Vec<PartlyRead>>>,
     /// In a whole layer of variables or secrets, the names that set nothing, or may not.
     pub(crate) unread_names: Option<Arc<Vec<UnreadName>>>,
@@ -80,7 +80,7 @@ pub struct RawMap {
 pub struct PartlyRead {
     /// In lower case, with dots.
     pub path: String,
-    /// What is wrong where. For etcd, it begins with the key.
+    /// What is wrong where. For a store, it begins with the key.
     pub why: String,
 }
 
@@ -88,8 +88,8 @@ pub struct PartlyRead {
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(crate) struct Replaced {
     pub(crate) kind: ValueKind,
-    /// Whether the map is from etcd.
-    pub(crate) is_by_etcd: bool,
+    /// Whether the map is from a store with flat keys.
+    pub(crate) has_flat_keys: bool,
 }
 
 /// The variant of a union type that a map of the defaults has. Other variants have another value in one entry, the tag.
@@ -309,7 +309,7 @@ impl RawMap {
     fn has_merge_notes(&self) -> bool {
         self.is_overridden_by_null
             || self.is_from_variables
-            || self.is_from_etcd
+            || self.has_flat_keys
             || self.top_layer_keys.is_some()
             || self.partly_read.is_some()
             || self.replaces.is_some()

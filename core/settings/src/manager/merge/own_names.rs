@@ -12,7 +12,7 @@ impl Level<'_, '_> {
     /// Whether `value` is a map whose exact name `key` was split, with a map as the result that no lower layer has.
     /// `rest` is the end of `key`, which has become `respelled` in the map `lower`.
     pub(super) fn is_split(&self, key: &str, value: &RawValue, rest: &str, respelled: &RawMap, lower: &RawMap) -> bool {
-        let is_left_by_unset = || self.is_from_etcd && value.has_no_values();
+        let is_left_by_unset = || self.has_flat_keys && value.has_no_values();
         matches!(value, RawValue::Map(map) if !map.is_from_dotted_key)
             && self.document.entries.contains_key(key)
             && !is_left_by_unset()

@@ -92,8 +92,8 @@ fn a_value_reaches_the_lower_one_with_its_path_beside_a_shorter_name() {
 /// For a program without a type.
 #[track_caller]
 fn assert_merged_on_defaults(defaults: &str, upper: &str, expected: &str) {
-    for is_from_etcd in [false, true] {
-        let layers = [&raw(defaults), &RawMap { is_from_etcd, ..raw(upper) }];
+    for has_flat_keys in [false, true] {
+        let layers = [&raw(defaults), &RawMap { has_flat_keys, ..raw(upper) }];
         assert_eq!(super::merge(layers, &Names::new(map(defaults), None)).to_plain_map(), map(expected), "{upper}");
     }
 }

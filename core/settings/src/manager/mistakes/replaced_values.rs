@@ -69,7 +69,7 @@ fn for_each_replacement<'a>(parent: &'a RawMap, keys: &mut Vec<&'a str>, found: 
 impl Replacement<'_> {
     /// A value that only other programs read does not stop this one.
     fn is_refused(&self, names: &Names) -> bool {
-        self.replaced.is_by_etcd && !is_declared(self.keys, self.map, names) && !names.is_unused(&steps(self.keys))
+        self.replaced.has_flat_keys && !is_declared(self.keys, self.map, names) && !names.is_unused(&steps(self.keys))
     }
 
     fn describe(&self) -> String {
