@@ -6,7 +6,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::Args;
-use gocore_etcd_core::escape::shell_option;
+use common::escape::shell_option;
 use gocore_etcd_core::own_timeouts::with_connect_limit;
 use gocore_etcd_core::{Client, ClientConfig, Error, ErrorKind, TlsConfig};
 use tokio::time::{Instant, sleep, timeout_at};

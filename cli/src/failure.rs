@@ -5,7 +5,7 @@ use std::os::unix::process::ExitStatusExt;
 use std::process::{ExitCode, ExitStatus};
 
 use clap::error::ContextValue;
-use gocore_etcd_core::escape::escape;
+use common::escape::escape;
 use gocore_etcd_core::{Error, ErrorKind};
 
 use crate::stderr::Stderr;

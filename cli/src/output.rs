@@ -3,7 +3,7 @@
 use std::io::{self, IsTerminal, Write};
 
 use comfy_table::{Table, presets};
-use gocore_etcd_core::escape::{escape, escape_json};
+use common::escape::{escape, escape_json};
 use serde::Serialize;
 
 use crate::failure::{self, CliResult, Failure};

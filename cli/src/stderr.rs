@@ -7,7 +7,7 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::thread;
 use std::time::Duration;
 
-use gocore_etcd_core::escape::escape;
+use common::escape::escape;
 
 /// How many messages wait while standard error is blocked. Later ones are dropped.
 const MAX_QUEUED: usize = 1000;

@@ -11,7 +11,8 @@ use std::process::ExitCode;
 use std::time::Duration;
 
 use clap::Args;
-use gocore_etcd_core::{Client, ClientConfig, blocking};
+use common::blocking;
+use gocore_etcd_core::{Client, ClientConfig};
 use tokio::time::{Instant, sleep};
 
 use self::launch::{Membership, Port, Timing, env_var_names, find_program};

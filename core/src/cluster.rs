@@ -7,7 +7,7 @@ use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 
 pub use self::member::{Member, MemberStatus};
-use crate::base::error::{Error, ErrorKind, Result};
+use crate::base::error::{Error, ErrorExt, ErrorKind, Result};
 use crate::client::Client;
 use crate::protocol::kv_client::{KvClient, Range};
 use crate::transport::CallKind;

@@ -14,7 +14,7 @@
 
 use std::time::Duration;
 
-use crate::base::error::{Error, Result};
+use crate::base::error::{Error, ErrorExt, Result};
 use crate::base::keyspace;
 use crate::base::monitoring::StatusEntryKind;
 use crate::base::time::Deadline;

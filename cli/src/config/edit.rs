@@ -5,7 +5,7 @@ use std::fs;
 use std::io::{self, BufRead, IsTerminal, Write};
 use std::path::{Path, PathBuf};
 
-use gocore_etcd_core::blocking;
+use common::blocking;
 use gocore_etcd_core::config::engine::{Editor, Saved, may_be_nested_key};
 use gocore_etcd_core::{Document, EtcdSource};
 use tempfile::TempPath;

@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
-use gocore_etcd_core::config::engine::{Report, ReportState, SourceProblem};
 use serde::{Serialize, Serializer};
+use settings::report::{Report, ReportState, SourceProblem};
 
 /// What an instance has done with a document: what its report says, or what follows from the lack of one.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -4,7 +4,9 @@
 use std::collections::BTreeSet;
 
 use gocore_etcd_core::Document;
-use gocore_etcd_core::config::engine::{RawMap, RawValue, key_in_path};
+use settings::document::DocumentExt;
+use settings::tree::path::key_in_path;
+use settings::tree::raw_value::{RawMap, RawValue};
 
 use super::value::{format_inline, pair_items};
 

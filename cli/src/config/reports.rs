@@ -3,9 +3,10 @@
 use std::io::{self, IsTerminal, Write};
 use std::time::Duration;
 
-use gocore_etcd_core::config::engine::{Renewals, Report, ReportWatch, Reports};
+use gocore_etcd_core::config::engine::{ReportWatch, Reports};
 use gocore_etcd_core::own_timeouts::with_known_cause;
 use gocore_etcd_core::{Client, EtcdSource};
+use settings::report::{Renewals, Report};
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, timeout};
 

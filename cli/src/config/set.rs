@@ -1,10 +1,11 @@
 //! `set`, `import --merge` and `unset`: changes of single values.
 
 use gocore_etcd_core::config::Source;
-use gocore_etcd_core::config::engine::{
-    Created, Editor, NewValues, Reports, Saved, SetValue, SourceProblem, ValueKind,
-};
+use gocore_etcd_core::config::engine::{Created, Editor, NewValues, Reports, Saved, SetValue};
 use gocore_etcd_core::{Document, ErrorKind, EtcdSource, Result};
+use settings::document::DocumentExt;
+use settings::report::SourceProblem;
+use settings::tree::value_kind::ValueKind;
 
 use super::suggestion::Suggestions;
 use super::value;

@@ -1,8 +1,8 @@
 //! The commands that messages suggest.
 
+use common::escape::shell_word;
 use gocore_etcd_core::config::RollbackTarget;
 use gocore_etcd_core::config::engine::{RollbackAdvice, Saved};
-use gocore_etcd_core::escape::shell_word;
 
 use crate::connection::Settings;
 

@@ -8,8 +8,10 @@ use std::error::Error as StdError;
 use std::fmt;
 use std::sync::Arc;
 
+pub use self::ext::ErrorExt;
 use super::escape::escape;
 
+mod ext;
 pub mod outage;
 
 /// The result type of this crate.
@@ -176,39 +178,9 @@ impl Error {
         }))
     }
 
-    /// An `InvalidArgument` error. `argument` is the argument's name as the caller knows it.
-    #[doc(hidden)]
-    pub fn invalid(op: &'static str, argument: &str, why: impl fmt::Display) -> Self {
-        Self::new(ErrorKind::InvalidArgument, op).with_detail(format!("{argument}: {why}"))
-    }
-
-    #[doc(hidden)]
-    pub fn closed(op: &'static str) -> Self {
-        Self::new(ErrorKind::Closed, op).with_detail("the client was closed")
-    }
-
     /// Sets the key, path or other name that the error is about.
     pub fn with_key(mut self, key: impl AsRef<[u8]>) -> Self {
         self.0.key = Some(printable(key.as_ref()));
-        self
-    }
-
-    #[doc(hidden)]
-    pub fn without_key(mut self) -> Self {
-        self.0.key = None;
-        self
-    }
-
-    /// Sets the key if there is none yet. A key that an inner layer has set is more specific.
-    #[doc(hidden)]
-    pub fn with_key_if_missing(self, key: impl AsRef<[u8]>) -> Self {
-        if self.0.key.is_some() || key.as_ref().is_empty() { self } else { self.with_key(key) }
-    }
-
-    /// Sets the operation that the user called, instead of the request that failed.
-    #[doc(hidden)]
-    pub fn with_op(mut self, op: &'static str) -> Self {
-        self.0.op = op;
         self
     }
 
@@ -216,13 +188,6 @@ impl Error {
     pub fn with_detail(mut self, detail: impl Into<String>) -> Self {
         self.0.detail = Some(detail.into());
         self
-    }
-
-    /// Adds to the human-readable reason.
-    #[doc(hidden)]
-    pub fn append_detail(mut self, addition: &str) -> Self {
-        let detail = self.0.detail.take().map(|detail| detail + "; ").unwrap_or_default();
-        self.with_detail(detail + addition)
     }
 
     /// Sets the cause, whose message becomes part of this error's message.
@@ -240,12 +205,6 @@ impl Error {
     /// Sets whether the request may have been applied, or may still be.
     pub fn with_maybe_applied(mut self, maybe_applied: bool) -> Self {
         self.0.maybe_applied = maybe_applied;
-        self
-    }
-
-    #[doc(hidden)]
-    pub fn with_compact_revision(mut self, revision: i64) -> Self {
-        self.0.compact_revision = Some(revision);
         self
     }
 
@@ -269,18 +228,6 @@ impl Error {
     /// The key as the message shows it, if there is one: escaped, and shortened to 200 characters.
     pub fn key(&self) -> Option<&str> {
         self.0.key.as_deref()
-    }
-
-    /// The human-readable reason, if there is one.
-    #[doc(hidden)]
-    pub fn detail(&self) -> Option<&str> {
-        self.0.detail.as_deref()
-    }
-
-    /// The message of the cause, if there is one.
-    #[doc(hidden)]
-    pub fn source_message(&self) -> Option<String> {
-        self.0.source.as_ref().map(ToString::to_string)
     }
 
     /// Whether the same call can succeed later without a change.

@@ -37,35 +37,31 @@ pub struct EventStream<T>(
     Mutex<Fuse<BoxStream<'static, T>>>,
 );
 
-impl<T: 'static> EventStream<T> {
-    /// The results of `next` until the first None. `next` also gives `source` back.
-    #[doc(hidden)]
-    pub fn new<S, F>(source: S, next: fn(S) -> F) -> Self
-    where
-        S: Send + 'static,
-        F: Future<Output = Option<(T, S)>> + Send + 'static,
-    {
-        Self(Mutex::new(unfold(source, next).boxed().fuse()))
-    }
+/// The results of `next` until the first None. `next` also gives `source` back.
+pub fn new<T, S, F>(source: S, next: fn(S) -> F) -> EventStream<T>
+where
+    T: 'static,
+    S: Send + 'static,
+    F: Future<Output = Option<(T, S)>> + Send + 'static,
+{
+    EventStream(Mutex::new(unfold(source, next).boxed().fuse()))
 }
 
-impl<T: 'static> EventStream<Result<T>> {
-    /// The results of `next` until an error says that no other follows. `next` also gives `source` back.
-    #[doc(hidden)]
-    pub fn of_results<S, F>(source: S, next: fn(S) -> F) -> Self
-    where
-        S: Send + 'static,
-        F: Future<Output = (Result<T>, S)> + Send + 'static,
-    {
-        Self::new(Some((source, next)), |state| async move {
-            let (source, next) = state?;
-            match next(source).await {
-                (Err(error), _) if error.kind() == ErrorKind::Closed => None,
-                (Err(error), _) if error.kind() == ErrorKind::Compacted => Some((Err(error), None)),
-                (result, source) => Some((result, Some((source, next)))),
-            }
-        })
-    }
+/// The results of `next` until an error says that no other follows. `next` also gives `source` back.
+pub fn of_results<T, S, F>(source: S, next: fn(S) -> F) -> EventStream<Result<T>>
+where
+    T: 'static,
+    S: Send + 'static,
+    F: Future<Output = (Result<T>, S)> + Send + 'static,
+{
+    new(Some((source, next)), |state| async move {
+        let (source, next) = state?;
+        match next(source).await {
+            (Err(error), _) if error.kind() == ErrorKind::Closed => None,
+            (Err(error), _) if error.kind() == ErrorKind::Compacted => Some((Err(error), None)),
+            (result, source) => Some((result, Some((source, next)))),
+        }
+    })
 }
 
 impl<T> Stream for EventStream<T> {

@@ -11,14 +11,14 @@ use futures_util::future::{BoxFuture, FutureExt, pending};
 use futures_util::stream::{self, BoxStream, Stream, StreamExt};
 use tokio::sync::{mpsc, oneshot, watch};
 
-use super::document::Document;
+use super::document::{Document, DocumentExt};
 use super::source::{Backend, ConfigChange, PendingLoad, Source, SourceWatch};
 use super::tree::flatten::check_size;
 use super::tree::json;
 use super::tree::path_limit::check_paths;
 use super::tree::raw_value::{RawMap, RawValue};
 use super::watched::Watched;
-use common::error::{Error, ErrorKind, Result};
+use common::error::{Error, ErrorExt, ErrorKind, Result};
 use common::sync::locked;
 use common::time::{Backoff, Deadline};
 

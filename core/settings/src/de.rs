@@ -13,10 +13,10 @@ use std::sync::LazyLock;
 
 use serde::de::{DeserializeOwned, Deserializer, Error as _, Expected, Unexpected, Visitor};
 
+use super::formats::yaml::is_long_integer;
 use super::tree::json;
 use super::tree::raw_value::{RawMap, RawValue};
 use super::tree::value::{Map, Value};
-use super::formats::yaml::is_long_integer;
 use access::Variant;
 use entries::Entries;
 use fields::Fields;

@@ -1,5 +1,7 @@
 //! The configuration document, which sources load and save.
 
+mod ext;
+
 use std::fmt;
 use std::sync::Arc;
 use std::time::Duration;
@@ -8,18 +10,17 @@ use once_cell::race::OnceBox;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
+pub use self::ext::DocumentExt;
+use super::formats::{ParsedText, yaml};
 use super::report::Stamp;
 use super::tree::declared_names::{DefaultPaths, Names};
-use super::tree::flatten::{Leaves, flatten, leaves_unchecked};
+use super::tree::flatten::leaves_unchecked;
 use super::tree::json;
-use super::tree::key_map::KeyMap;
-use super::tree::path::Node;
 use super::tree::path_limit::check_paths;
 use super::tree::raw_value::{RawMap, RawValue};
 use super::tree::value::{Map, Value};
-use super::formats::{ParsedText, yaml};
 use super::{de, ser};
-use common::error::{Error, ErrorKind, Result};
+use common::error::{Error, ErrorExt, ErrorKind, Result};
 
 const OP: &str = "config.document";
 
@@ -166,21 +167,6 @@ impl Document {
         leaves_unchecked(self.nested())
     }
 
-    /// The number of leaves: scalars, lists and empty maps.
-    #[doc(hidden)]
-    pub fn value_count(&self) -> usize {
-        fn count<N: Node>(map: &impl KeyMap<Value = N>) -> usize {
-            map.pairs_from("").map(|(_, value)| value.entries().map_or(1, |below| count(below).max(1))).sum()
-        }
-        self.written().map_or_else(|| count(self.nested()), |raw| count(&raw.entries))
-    }
-
-    /// Whether it has no entries.
-    #[doc(hidden)]
-    pub fn has_no_entries(&self) -> bool {
-        self.written().map_or_else(|| self.nested().is_empty(), |raw| raw.entries.is_empty())
-    }
-
     /// The document as a nested tree.
     pub fn nested(&self) -> &Map {
         self.shared_nested()
@@ -203,12 +189,6 @@ impl Document {
         self
     }
 
-    /// Creates a document that also knows how its values were written.
-    #[doc(hidden)]
-    pub fn from_raw(raw: RawMap) -> Self {
-        Self::from_shared_raw(Arc::new(raw))
-    }
-
     pub(crate) fn from_shared_raw(raw: Arc<RawMap>) -> Self {
         let values = Values { raw: OnceBox::with_value(Box::new(raw)), is_written: true, ..Values::default() };
         Self { values: Arc::new(values), ..Self::default() }
@@ -219,14 +199,6 @@ impl Document {
         let mut raw = RawMap::from(plain);
         raw.keep_source_text_of(written);
         Self::from_raw(raw)
-    }
-
-    /// Returns what builds the snapshot of these merged values, as it will be if they are accepted as they are.
-    #[doc(hidden)]
-    pub fn as_accepted(&self) -> impl Fn() -> Self + Send + Sync + use<> {
-        let merged = self.raw();
-        let default_paths = self.default_paths.clone();
-        move || Self { default_paths: default_paths.clone(), ..Self::with_texts_of(&merged.to_plain_map(), &merged) }
     }
 
     /// Makes it the configuration of a program that declares these names.
@@ -249,22 +221,6 @@ impl Document {
         Ok(document.with_warnings(parsed.warnings.iter().map(ToString::to_string).collect()))
     }
 
-    /// For a document that was read from YAML: whether the text had no map at all, not even `{}`.
-    #[doc(hidden)]
-    pub fn is_from_empty_text(&self) -> bool {
-        !self.values.is_written && self.has_no_entries()
-    }
-
-    /// Remembers how the numbers are written in `json`, from which this document was made.
-    #[doc(hidden)]
-    pub fn with_texts_of_json(self, json: &str) -> Self {
-        // YAML can read nearly all JSON, and keeps the original text of each scalar.
-        let Ok(original) = Self::from_yaml(json) else { return self };
-        let mut raw = RawMap::from(self.nested());
-        raw.keep_source_text_of(&original.raw());
-        Self::from_raw(raw).with_warnings(original.warnings)
-    }
-
     /// Remembers the integers in `json` that have more than 64 bits, and so have become strings. The
     /// text of other scalars is not kept: a JSON library may have produced it, for values written in another way.
     fn with_long_integers_of(self, json: &str) -> Self {
@@ -282,53 +238,16 @@ impl Document {
         Self::from_raw(raw)
     }
 
-    /// Sets what [`Document::warnings`] returns.
-    #[doc(hidden)]
-    pub fn with_warnings(mut self, warnings: Vec<String>) -> Self {
-        self.warnings = warnings;
-        self
-    }
-
-    /// The leaves as they are stored in etcd.
-    #[doc(hidden)]
-    pub fn leaves(&self, op: &'static str) -> Result<Leaves> {
-        flatten(op, self.nested(), self.written())
-    }
-
-    #[doc(hidden)]
-    pub fn with_age(mut self, age: Option<Duration>) -> Self {
-        self.age = age;
-        self
-    }
-
     pub(crate) fn age(&self) -> Option<Duration> {
         self.age
-    }
-
-    #[doc(hidden)]
-    pub fn with_stamp(mut self, stamp: Stamp) -> Self {
-        self.stamp = Some(Box::new(stamp));
-        self
     }
 
     pub(crate) fn stamp(&self) -> Option<&Stamp> {
         self.stamp.as_deref()
     }
 
-    /// The values, and how they were written.
-    #[doc(hidden)]
-    pub fn raw(&self) -> Arc<RawMap> {
-        Arc::clone(self.shared_raw())
-    }
-
     pub(crate) fn shared_raw(&self) -> &Arc<RawMap> {
         self.values.raw.get_or_init(|| Box::new(Arc::new(self.nested().into())))
-    }
-
-    /// As [`Document::raw`]; None if the document was made of plain values.
-    #[doc(hidden)]
-    pub fn written(&self) -> Option<&RawMap> {
-        self.values.raw.get().map(Arc::as_ref).filter(|_| self.values.is_written)
     }
 }
 

@@ -1,11 +1,11 @@
 //! The fuzz targets for files, paths and durations. The core lists them, with their seeds.
 
-use super::document::Document;
+use super::document::{Document, DocumentExt};
 use super::file::{FileFormat, edit_text};
+use super::formats::yaml::{Heirs, edit_document};
 use super::tree::letter_case::Matching;
 use super::tree::path::Path;
 use super::tree::value::Value;
-use super::formats::yaml::{Heirs, edit_document};
 use common::duration::{format_duration, parse_duration};
 
 /// The text before the first NUL, its document, and the text after the NUL.

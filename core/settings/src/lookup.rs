@@ -34,6 +34,25 @@ pub fn typed_at<T: DeserializeOwned>(document: &Document, path: &str) -> Result<
     de::read(raw_at(document, path)?).map_err(|error| malformed(error.to_string()))
 }
 
+/// As [`Document::get`], with the written form.
+pub fn get_raw<'a>(document: &'a Document, path: &str) -> Option<&'a RawValue> {
+    let root = &document.shared_raw().entries;
+    follow_simple(root, path, Matching::Case, drop).unwrap_or_else(|NotSimple| Path::get(path, root, Matching::Case))
+}
+
+/// The keys of the map at a path, sorted, each with the path of its value. The empty path is the whole document.
+///
+/// # Errors
+/// Those of [`value_at`]. Malformed if the value is not a map.
+pub fn keys_at(document: &Document, path: &str) -> Result<Vec<(String, String)>> {
+    let entries =
+        if path.is_empty() { Some(&document.shared_raw().entries) } else { raw_at(document, path)?.entries() };
+    let no_map = || Error::new(ErrorKind::Malformed, OP).with_key(path).with_detail("expected a map");
+    let dot = if path.is_empty() { "" } else { "." };
+    let with_path = |key: &String| (key.clone(), format!("{path}{dot}{}", Path::of([key])));
+    Ok(entries.ok_or_else(no_map)?.keys().map(with_path).collect())
+}
+
 impl RawValue {
     /// Converts it by the rules of [`Document::to`]. None if it does not fit the type.
     pub fn to<T: DeserializeOwned>(&self) -> Option<T> {
@@ -57,27 +76,6 @@ impl Document {
                 path::value_at(self.nested(), &keys)
             }
         }
-    }
-
-    /// As [`Document::get`], with the written form.
-    #[doc(hidden)]
-    pub fn get_raw(&self, path: &str) -> Option<&RawValue> {
-        let root = &self.shared_raw().entries;
-        follow_simple(root, path, Matching::Case, drop)
-            .unwrap_or_else(|NotSimple| Path::get(path, root, Matching::Case))
-    }
-
-    /// The keys of the map at a path, sorted, each with the path of its value. The empty path is the whole document.
-    ///
-    /// # Errors
-    /// Those of [`value_at`]. Malformed if the value is not a map.
-    #[doc(hidden)]
-    pub fn keys_at(&self, path: &str) -> Result<Vec<(String, String)>> {
-        let entries = if path.is_empty() { Some(&self.shared_raw().entries) } else { raw_at(self, path)?.entries() };
-        let no_map = || Error::new(ErrorKind::Malformed, OP).with_key(path).with_detail("expected a map");
-        let dot = if path.is_empty() { "" } else { "." };
-        let with_path = |key: &String| (key.clone(), format!("{path}{dot}{}", Path::of([key])));
-        Ok(entries.ok_or_else(no_map)?.keys().map(with_path).collect())
     }
 }
 

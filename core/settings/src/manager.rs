@@ -33,7 +33,7 @@ use serde::de::DeserializeOwned;
 use self::typed::typed_engine::{TypedEngine, Validator};
 use self::typed::typed_value::Defaults;
 use super::ser::ToValue;
-use common::error::{Error, Result};
+use common::error::{Error, ErrorExt, Result};
 
 pub use self::engine::candidate::Candidate;
 pub use self::engine::changes::{Change, Changes, LazyDocument};

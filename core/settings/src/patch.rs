@@ -10,7 +10,7 @@ use super::tree::letter_case::{Matching, NameRule, lower};
 use super::tree::path::{KeyIndex, Node, Path, Step, index, value_at};
 use super::tree::raw_value::{Entries, RawMap, RawValue};
 use super::tree::value::Value;
-use common::error::{Error, ErrorKind, Result};
+use common::error::{Error, ErrorExt, ErrorKind, Result};
 use common::escape::shell_word;
 use common::secrets::is_secret_name;
 

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-use crate::base::error::{Error, ErrorKind, Result};
+use crate::base::error::{Error, ErrorExt, ErrorKind, Result};
 use crate::base::keyspace::{self, Keyspace};
 
 mod address;

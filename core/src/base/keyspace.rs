@@ -7,7 +7,7 @@ mod lock_keys;
 use std::sync::Arc;
 
 pub(crate) use self::lock_keys::{SHARED_LOCK_MARKER, fence_key};
-use crate::base::error::{Error, Result};
+use crate::base::error::{Error, ErrorExt, Result};
 
 /// The default prefix of a client.
 pub(crate) const DEFAULT_PREFIX: &str = "/go-core";

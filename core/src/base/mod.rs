@@ -14,5 +14,7 @@ pub(crate) mod monitoring;
 pub mod simulation;
 pub(crate) mod tasks;
 
-pub use common::{blocking, encoding, escape};
-pub(crate) use common::{duration, error, event_stream, host, pending_read, process, secrets, staleness, sync, time};
+pub(crate) use common::{
+    blocking, duration, encoding, error, escape, event_stream, host, pending_read, process, secrets, staleness, sync,
+    time,
+};

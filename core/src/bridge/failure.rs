@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use crate::base::error::{Error, ErrorKind, Result};
+use crate::base::error::{Error, ErrorExt, ErrorKind, Result};
 use crate::election;
 use crate::protocol::kv_client;
 

@@ -13,7 +13,7 @@ use tokio_util::task::task_tracker::TaskTrackerToken;
 use super::panic_guard::{panic_for_a_test, panic_to_error};
 use super::runtime::{Runtime, Work};
 use crate::base::error::outage::PendingRequests;
-use crate::base::error::{Error, ErrorKind, Result};
+use crate::base::error::{Error, ErrorExt, ErrorKind, Result};
 use crate::base::sync::locked;
 use crate::base::time::Deadline;
 use crate::client::Client;

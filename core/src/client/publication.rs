@@ -3,7 +3,7 @@
 use std::fmt;
 use std::time::Duration;
 
-use crate::base::error::{Error, Result, printable};
+use crate::base::error::{Error, ErrorExt, Result, printable};
 use crate::client::Client;
 use crate::coordination::publisher::{PublishSpec, Publisher, RegistrationChanges, RegistrationState, WriteFuture};
 

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use crate::base::error::{Error, ErrorKind, Result};
+use crate::base::error::{Error, ErrorExt, ErrorKind, Result};
 use crate::client::Client;
 use crate::transport::CallKind;
 use crate::transport::wire::RawMessage;

@@ -1,6 +1,6 @@
 //! The fuzz targets for configurations: those of the crate `settings`, and those of the layout in etcd.
 
-use settings::document::Document;
+use settings::document::{Document, DocumentExt};
 pub(crate) use settings::fuzz::{duration, json, path, toml, yaml, yaml_edit};
 
 pub(crate) use super::etcd::fuzz_history_copy as history_copy;

@@ -2,8 +2,8 @@
 
 use self::candidate_queue::CandidateQueue;
 use super::Leader;
-use crate::base::error::Result;
-use crate::base::event_stream::EventStream;
+use crate::base::error::{ErrorExt, Result};
+use crate::base::event_stream::{self, EventStream};
 use crate::client::Client;
 use crate::protocol::kv_client::Range;
 use crate::protocol::watch::Watch;
@@ -77,7 +77,7 @@ impl Observation {
 
     /// The results of [`next`](Self::next) as a stream.
     pub fn into_stream(self) -> EventStream<Result<Option<Leader>>> {
-        EventStream::of_results(self, |mut source| async { (source.next().await, source) })
+        event_stream::of_results(self, |mut source| async { (source.next().await, source) })
     }
 }
 

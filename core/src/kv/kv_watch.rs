@@ -1,7 +1,7 @@
 //! Watching keys: first a snapshot of the current state, then every change.
 
-use crate::base::error::{Error, Result};
-use crate::base::event_stream::EventStream;
+use crate::base::error::{Error, ErrorExt, Result};
+use crate::base::event_stream::{self, EventStream};
 use crate::base::tasks::Tasks;
 use crate::client::Client;
 use crate::kv::Kv;
@@ -208,7 +208,7 @@ impl KvWatch {
 
     /// The results of [`next`](Self::next) as a stream.
     pub fn into_stream(self) -> EventStream<Result<WatchUpdate>> {
-        EventStream::of_results(self, |mut source| async { (source.next().await, source) })
+        event_stream::of_results(self, |mut source| async { (source.next().await, source) })
     }
 
     /// None if the filter removes all changes.

@@ -9,7 +9,7 @@ use futures_util::future::BoxFuture;
 use tokio_util::task::AbortOnDropHandle;
 
 use self::verdicts::{Verdict, Verdicts};
-use crate::base::error::{Error, Result, printable};
+use crate::base::error::{Error, ErrorExt, Result, printable};
 use crate::base::tasks::Tasks;
 use crate::base::time::Deadline;
 use crate::coordination::publisher::{HealthReporter, Publisher};

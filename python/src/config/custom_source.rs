@@ -6,9 +6,9 @@ use std::time::Duration;
 
 use gocore_etcd_core::ErrorKind;
 use gocore_etcd_core::bridge::{ForkGuarded, Runtime};
-use gocore_etcd_core::config::engine::{CustomSource, CustomSourceOptions, SourceNotifier, SourceRequest};
 use pyo3::IntoPyObjectExt;
 use pyo3::prelude::*;
+use settings::custom::{CustomSource, CustomSourceOptions, SourceNotifier, SourceRequest};
 
 use crate::config::document::Document;
 use crate::config::source::ConfigSource;

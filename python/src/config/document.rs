@@ -4,8 +4,8 @@ mod values;
 
 use std::collections::BTreeMap;
 
+use common::secrets::{contains_password, is_secret_name};
 use gocore_etcd_core::Document as CoreDocument;
-use gocore_etcd_core::config::engine::{contains_password, is_secret_name};
 use gocore_etcd_core::config::{Map, Value};
 use pyo3::IntoPyObjectExt;
 use pyo3::exceptions::PyKeyError;
@@ -15,6 +15,8 @@ use serde::de::DeserializeOwned;
 
 use self::values::RawConverter;
 use crate::shared::error::to_py_err;
+use settings::document::DocumentExt;
+use settings::lookup::get_raw;
 
 /// Returns the document as a new tree of dicts.
 pub(crate) fn to_dict<'py>(py: Python<'py>, document: &CoreDocument) -> PyResult<Bound<'py, PyDict>> {
@@ -57,7 +59,7 @@ impl Document {
     /// Case does not matter. The value may be a whole dict.
     #[pyo3(signature = (path, default=None))]
     fn get(&self, py: Python<'_>, path: &str, default: Option<Py<PyAny>>) -> PyResult<Option<Py<PyAny>>> {
-        self.0.get_raw(path).map_or(Ok(default), |value| Ok(Some(RawConverter::plain(py).value(value)?.unbind())))
+        get_raw(&self.0, path).map_or(Ok(default), |value| Ok(Some(RawConverter::plain(py).value(value)?.unbind())))
     }
 
     /// Return every leaf (a scalar, a list or an empty dict) by its lower-case dotted path, in a new dict.
@@ -76,12 +78,12 @@ impl Document {
     }
 
     fn __getitem__(&self, py: Python<'_>, path: &str) -> PyResult<Py<PyAny>> {
-        let value = self.0.get_raw(path).ok_or_else(|| PyKeyError::new_err(path.to_owned()))?;
+        let value = get_raw(&self.0, path).ok_or_else(|| PyKeyError::new_err(path.to_owned()))?;
         Ok(RawConverter::plain(py).value(value)?.unbind())
     }
 
     fn __contains__(&self, path: &str) -> bool {
-        self.0.get_raw(path).is_some()
+        get_raw(&self.0, path).is_some()
     }
 
     fn __eq__(&self, other: &Self) -> bool {
@@ -127,13 +129,13 @@ pub(crate) fn config_convert_scalar(value: &Bound<'_, PyAny>, kind: &str) -> PyR
 /// The nanoseconds of a duration as Go writes it. None if the string is not one.
 #[pyfunction]
 pub(crate) fn config_parse_duration(text: &str) -> Option<i128> {
-    gocore_etcd_core::config::engine::parse_duration(text)
+    common::duration::parse_duration(text)
 }
 
 /// A duration as Go writes it.
 #[pyfunction]
 pub(crate) fn config_format_duration(nanoseconds: i128) -> String {
-    gocore_etcd_core::config::engine::format_duration(nanoseconds)
+    common::duration::format_duration(nanoseconds)
 }
 
 /// Whether a string is a secret, by the name of its field or because it contains a password.
@@ -145,7 +147,7 @@ pub(crate) fn config_is_secret(name: &str, string: &str) -> bool {
 /// A name in the form in which case, `_` and `-` do not matter.
 #[pyfunction]
 pub(crate) fn config_normalize_name(name: &str) -> String {
-    gocore_etcd_core::config::engine::normalize_name(name)
+    settings::tree::letter_case::normalize_name(name)
 }
 
 fn convert_only_value<T: DeserializeOwned + Into<Value>>(document: &CoreDocument) -> Option<Value> {

@@ -4,10 +4,11 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use etcd_client::{Permission, RoleRevokePermissionOptions};
-use gocore_etcd_core::config::engine::{Report, Reports};
+use gocore_etcd_core::config::engine::Reports;
 use gocore_etcd_core::config::{HistoryOptions, Manager};
 use gocore_etcd_core::{Client, ClientConfig, Descriptor, Document, ErrorKind, Result};
 use gocore_etcd_tests::{Auth, Server, ServerOptions, documents, eventually, needs_etcd};
+use settings::report::Report;
 
 use crate::fixtures::{WAIT_TIMEOUT, connect_with};
 

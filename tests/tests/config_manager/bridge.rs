@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use gocore_etcd_core::config::Document;
-use gocore_etcd_core::config::engine::{Candidate, Engine, Setup};
+use settings::manager::{Candidate, Engine, Setup};
 
 use crate::fixtures::Directory;
 

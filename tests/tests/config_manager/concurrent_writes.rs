@@ -4,12 +4,12 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
 use futures_util::future::{BoxFuture, FutureExt, join_all};
-use gocore_etcd_core::config::engine::{Assignment, Engine, Setup, Step};
 use gocore_etcd_core::config::{Document, EtcdSource, Manager, Source};
 use gocore_etcd_core::{Error, ErrorKind, Result};
 use gocore_etcd_tests::Server;
 use gocore_etcd_tests::fixtures::{WAIT_TIMEOUT, client_of, without_timers};
 use serde_json::{Value, json};
+use settings::manager::{Assignment, Engine, Setup, Step};
 
 use crate::fixtures::Directory;
 

@@ -5,10 +5,11 @@ use std::time::Duration;
 
 use futures_util::StreamExt;
 use futures_util::stream::BoxStream;
-use gocore_etcd_core::config::engine::{CustomSource, CustomSourceOptions, Engine, Field, Setup, SourceRequest};
 use gocore_etcd_core::config::{Document, Manager};
 use gocore_etcd_core::{ErrorKind, Result};
 use gocore_etcd_tests::eventually;
+use settings::custom::{CustomSource, CustomSourceOptions, SourceRequest};
+use settings::manager::{Engine, Field, Setup};
 use tokio::time::timeout;
 
 use crate::fixtures::{Directory, Settings, WAIT_TIMEOUT, manager, settings};

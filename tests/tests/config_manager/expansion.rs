@@ -2,12 +2,14 @@
 
 use std::collections::BTreeMap;
 
-use gocore_etcd_core::config::engine::{Editor, RawValue};
+use gocore_etcd_core::config::engine::Editor;
 use gocore_etcd_core::config::{Document, Manager};
 use gocore_etcd_core::{Client, ClientConfig, ErrorKind, Op, Range, Txn};
 use gocore_etcd_tests::fixtures::client_of;
 use gocore_etcd_tests::{Server, eventually, needs};
 use serde::{Deserialize, Serialize};
+use settings::document::DocumentExt;
+use settings::tree::raw_value::RawValue;
 
 use crate::fixtures::WAIT_TIMEOUT;
 use crate::process::has_memory_cap;

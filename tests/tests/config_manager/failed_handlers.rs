@@ -1,9 +1,10 @@
 //! A change handler that has failed gets each change once, and one that awaits holds the report back.
 
 use gocore_etcd_core::config::Manager;
-use gocore_etcd_core::config::engine::{ReportState, Reports};
+use gocore_etcd_core::config::engine::Reports;
 use gocore_etcd_tests::fixtures::client_of;
 use gocore_etcd_tests::{Server, eventually};
+use settings::report::ReportState;
 use tokio::sync::{mpsc, oneshot};
 use tokio::time::timeout;
 

@@ -1,6 +1,6 @@
 //! The sources change while a program decides to refuse what it has read.
 
-use gocore_etcd_core::config::engine::{Engine, Setup};
+use settings::manager::{Engine, Setup};
 
 use crate::fixtures::Directory;
 

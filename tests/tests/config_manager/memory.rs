@@ -5,8 +5,9 @@ use std::cell::Cell;
 
 use futures_util::future::{BoxFuture, FutureExt};
 use gocore_etcd_core::Result;
-use gocore_etcd_core::config::engine::{Engine, Setup, typed_at};
 use gocore_etcd_core::config::{Document, Manager, Source};
+use settings::lookup::typed_at;
+use settings::manager::{Engine, Setup};
 
 #[global_allocator]
 static ALLOCATOR: Counting = Counting;

@@ -3,13 +3,14 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use gocore_etcd_core::config::engine::{Engine, Setup, Step};
 use gocore_etcd_core::config::{Document, Manager};
 use gocore_etcd_core::{Client, ErrorKind, Result};
 use gocore_etcd_tests::Server;
 use gocore_etcd_tests::fixtures::{WAIT_TIMEOUT, client_of};
 use serde::{Deserialize, Serialize};
 use serde_json::json;
+use settings::document::DocumentExt;
+use settings::manager::{Engine, Setup, Step};
 
 const ADVICE: &str = "`set` the map that contains it as a whole";
 

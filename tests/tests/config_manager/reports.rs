@@ -4,13 +4,14 @@ use std::sync::{Mutex, mpsc};
 use std::time::{Duration, Instant};
 
 use etcd_client::{DeleteOptions, GetOptions, Permission};
-use gocore_etcd_core::config::engine::ReportState::{Applied, Failed, Refused};
-use gocore_etcd_core::config::engine::{Outcome, Report, ReportState, ReportWatch, Reports, Rollout};
+use gocore_etcd_core::config::engine::{ReportWatch, Reports};
 use gocore_etcd_core::config::{Document, EtcdSource, Manager};
 use gocore_etcd_core::{Client, ClientConfig, ErrorKind, KeyValue, Range};
 use gocore_etcd_tests::fixtures::{client_of, client_of_user};
 use gocore_etcd_tests::trace::Log;
 use gocore_etcd_tests::{Proxy, Server, eventually, repeat_if_stalled};
+use settings::report::ReportState::{Applied, Failed, Refused};
+use settings::report::{Outcome, Report, ReportState, Rollout};
 use tokio::time::timeout;
 
 use crate::fixtures::{HandlerCalls, Settings, WAIT_TIMEOUT, manager, settings};
@@ -114,8 +115,7 @@ async fn a_report_says_who_has_applied_refused_or_failed_which_document() {
 async fn the_error_of_a_getter_blames_only_its_path() {
     let (_server, client, source) = setup().await;
     let with_getter = reporting(&client).validate(|settings: &Settings| match settings.server.port {
-        81 => gocore_etcd_core::config::engine::typed_at::<bool>(&Document::from_serialize(settings)?, "server.port")
-            .map(drop),
+        81 => settings::lookup::typed_at::<bool>(&Document::from_serialize(settings)?, "server.port").map(drop),
         _ => Ok(()),
     });
     let _manager = watching(with_getter).await;

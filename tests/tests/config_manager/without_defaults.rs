@@ -2,13 +2,14 @@
 
 use std::time::Duration;
 
-use gocore_etcd_core::config::engine::{ReportState, Reports};
+use gocore_etcd_core::config::engine::Reports;
 use gocore_etcd_core::config::{Document, FlagOptions, Manager, Unread};
 use gocore_etcd_core::{Client, ClientConfig, ErrorKind};
 use gocore_etcd_tests::fixtures::client_of;
 use gocore_etcd_tests::{Log, Mode, Proxy, Server, eventually};
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
+use settings::report::ReportState;
 
 use crate::fixtures::{Directory, WAIT_TIMEOUT};
 use crate::process::has_variables;

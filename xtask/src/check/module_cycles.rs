@@ -32,8 +32,10 @@ const LAYERS: &[(&str, &str)] = &[
 ];
 
 /// The same for the crate in `core/settings`.
-const LAYERS_OF_SETTINGS: &[(&str, &str)] =
-    &[("formats", "align < yaml < json toml"), ("manager", "merge < fields < setup < layers < mistakes < write < engine < typed")];
+const LAYERS_OF_SETTINGS: &[(&str, &str)] = &[
+    ("formats", "align < yaml < json toml"),
+    ("manager", "merge < fields < setup < layers < mistakes < write < engine < typed"),
+];
 
 /// The names from the crate's root to a module or an item.
 type ItemPath<'a> = Vec<&'a str>;

@@ -6,7 +6,7 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use gocore_etcd_core::config::engine::{Outcome, Report, Rollout, Target};
+use settings::report::{Outcome, Report, Rollout, Target};
 use tokio::time::Instant;
 
 use crate::config::reports::RENEWAL_TIMEOUT;

@@ -13,26 +13,10 @@ tokio::task_local! {
     static PENDING_REQUESTS: PendingRequests;
 }
 
-impl Error {
-    /// Marks an error whose cause is that etcd has not answered, has no leader or has timed out.
-    #[doc(hidden)]
-    pub fn caused_by_outage(mut self) -> Self {
-        self.0.is_outage = true;
-        note_outcome(Some(&self));
-        self
-    }
-
-    /// Whether an outage of etcd has caused it, so that the work of a leader that fails with it runs again.
-    #[doc(hidden)]
-    pub fn is_outage(&self) -> bool {
-        self.0.is_outage
-    }
-}
-
 /// Records how a call of the current task has ended, for [`with_last_outage`].
 pub fn note_outcome(error: Option<&Error>) {
     // Fails outside the work of a leader, where nobody asks.
-    let _ = LAST_OUTAGE.try_with(|last| last.set(error.filter(|error| error.is_outage()).cloned()));
+    let _ = LAST_OUTAGE.try_with(|last| last.set(error.filter(|error| error.0.is_outage).cloned()));
 }
 
 /// Runs `work`. Also returns the error of its last call, if that has failed because of an outage.

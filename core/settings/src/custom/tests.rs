@@ -1,6 +1,7 @@
 use std::pin::pin;
 
 use super::*;
+use crate::document::DocumentExt;
 
 fn options() -> CustomSourceOptions {
     CustomSourceOptions { name: "vault".into(), poll_interval: Duration::from_secs(60), ..Default::default() }

@@ -1,7 +1,7 @@
 //! Reads numbers and booleans from strings, and integers from floats.
 
-use crate::tree::value::Value;
 use crate::formats::yaml::is_long_integer;
+use crate::tree::value::Value;
 
 /// Accepts the words of Go's `strconv.ParseBool`, which the Go package go-core/etcd uses for environment variables, and
 /// those of YAML.

@@ -4,6 +4,7 @@ use std::net::IpAddr;
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 
+use crate::document::DocumentExt;
 use crate::tree::flatten::unflatten;
 use crate::{Document, Value};
 

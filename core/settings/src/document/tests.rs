@@ -3,6 +3,7 @@ use std::collections::HashMap;
 use serde::{Deserialize, Serialize};
 
 use super::*;
+use crate::document::DocumentExt;
 use crate::tree::flatten::unflatten;
 
 #[derive(Debug, PartialEq, Serialize, Deserialize)]

@@ -1,9 +1,9 @@
 use proptest::prelude::*;
 
 use super::*;
+use crate::formats::yaml;
 use crate::tree::change::tests::apply;
 use crate::tree::letter_case::NAMES_READ;
-use crate::formats::yaml;
 
 fn map(text: &str) -> Map {
     match yaml::parse(text) {

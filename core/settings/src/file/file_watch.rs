@@ -8,7 +8,7 @@ use tokio::time::{Instant, sleep_until};
 
 use super::notifications::Notifications;
 use super::{FileSource, LOAD, OPEN_WRITER, SeenContent};
-use crate::document::Document;
+use crate::document::{Document, DocumentExt};
 use crate::source::{ConfigChange, PendingLoad, SourceWatch};
 use crate::tree::raw_value::{PartlyRead, RawMap};
 use crate::tree::unread_name::UnreadName;

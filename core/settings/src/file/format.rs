@@ -3,12 +3,12 @@
 use std::path::Path;
 use std::str::FromStr;
 
+use crate::formats::{json, toml, yaml};
 use crate::tree::path::Path as KeyPath;
 use crate::tree::raw_value::{Entries, RawMap, RawValue};
 use crate::tree::value::Value;
 use crate::tree::value_kind::ValueKind;
-use crate::formats::{json, toml, yaml};
-use common::error::{Error, Result};
+use common::error::{Error, ErrorExt, Result};
 
 /// The format of a settings file. `parse` takes `yaml`, `yml`, `json` and `toml`, in any letter case.
 ///

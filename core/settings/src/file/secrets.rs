@@ -11,7 +11,7 @@ pub(super) use self::listing::DATA_LINK;
 use self::listing::{FORBIDDEN_FOLDER, Listing, malformed};
 use super::LOAD;
 use super::state::FileState;
-use crate::document::Document;
+use crate::document::{Document, DocumentExt};
 use crate::source::{SecretFields, SecretName};
 use crate::tree::letter_case::normalize_name;
 use crate::tree::path::Node;

@@ -7,6 +7,7 @@ use tempfile::TempDir;
 
 use super::*;
 use crate::Value;
+use crate::document::DocumentExt;
 use crate::formats::yaml;
 
 struct Fixture {

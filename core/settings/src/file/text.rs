@@ -1,14 +1,14 @@
 //! Reads and edits the text in the bytes of a file, and keeps their encoding.
 
 use super::format::FileFormat;
-use crate::document::Document;
+use crate::document::{Document, DocumentExt};
+use crate::formats::yaml::{self, Heirs};
+use crate::formats::{EditError, MAX_BYTES, ParsedText, Place, TextError, json, toml, too_long};
 use crate::tree::path::PathList;
 use crate::tree::raw_value::{RawMap, RawValue};
 use crate::watched::Watched;
-use crate::formats::yaml::{self, Heirs};
-use crate::formats::{EditError, MAX_BYTES, ParsedText, Place, TextError, json, toml, too_long};
 use common::encoding::{Encoding, decode_text};
-use common::error::{Error, ErrorKind, Result};
+use common::error::{Error, ErrorExt, ErrorKind, Result};
 
 /// The text of a file, and the encoding in which it is written back.
 pub(super) struct FileText {
@@ -95,14 +95,13 @@ impl Document {
         let stored = format.storable((*self.raw()).clone());
         Ok(format.write(&stored.map_err(|why| Error::invalid("config.document", "document", why))?))
     }
+}
 
-    /// The paths of the values that `other` lacks, or writes in another way.
-    #[doc(hidden)]
-    pub fn paths_that_differ(&self, other: &Self) -> Vec<String> {
-        let mut blanks = PathList::default();
-        add_lost_blanks(&self.raw(), &other.raw(), &mut blanks);
-        [Watched(other.raw()).changed_since(&Watched(self.raw())), blanks.into_paths()].concat()
-    }
+/// The paths of the values of `document` that `other` lacks, or writes in another way.
+pub fn paths_that_differ(document: &Document, other: &Document) -> Vec<String> {
+    let mut blanks = PathList::default();
+    add_lost_blanks(&document.raw(), &other.raw(), &mut blanks);
+    [Watched(other.raw()).changed_since(&Watched(document.raw())), blanks.into_paths()].concat()
 }
 
 /// Adds the blanks of `map` that are null in `other`. `tls:` changes nothing, while `tls: null` disables a section.

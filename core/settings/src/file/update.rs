@@ -7,13 +7,13 @@ use super::directory_lock::{DirectoryLock, LockWait, StillLocked};
 use super::save::NewFile;
 use super::state::FileState;
 use super::{SAVE, text};
-use crate::document::Document;
+use crate::document::{Document, DocumentExt};
+use crate::formats::EditError;
+use crate::formats::yaml::Heirs;
 use crate::patch::Patch;
 use crate::tree::flatten::{check_depth, check_size};
 use crate::tree::raw_value::RawMap;
-use crate::formats::EditError;
-use crate::formats::yaml::Heirs;
-use common::error::{Error, ErrorKind, Result};
+use common::error::{Error, ErrorExt, ErrorKind, Result};
 
 /// How often a file is changed again if other programs keep saving it.
 const MAX_TRIES: usize = 100;

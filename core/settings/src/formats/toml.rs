@@ -14,11 +14,11 @@ use toml_parser::lexer::TokenKind;
 
 pub(crate) use self::edit::edit;
 pub(crate) use self::write::document as write;
+use super::{MAX_NODES, Place, TextError, yaml};
 use crate::tree::flatten::MAX_DEPTH;
 use crate::tree::path::index;
 use crate::tree::raw_value::{Entries, RawValue};
 use crate::tree::value::Value;
-use super::{MAX_NODES, Place, TextError, yaml};
 
 /// `key = 1` and its line break are four tokens, and two nodes in YAML.
 const MAX_TOKENS: usize = 2 * MAX_NODES;

@@ -29,7 +29,7 @@ proptest! {
         for path in paths.iter().map(|names| names.join(".")) {
             let exact = Path::get(&path, &map, Matching::Case);
             prop_assert_eq!(document.get(&path), exact, "{}", path);
-            prop_assert_eq!(document.get_raw(&path).map(RawValue::value), exact.cloned(), "{}", path);
+            prop_assert_eq!(get_raw(&document, &path).map(RawValue::value), exact.cloned(), "{}", path);
             let expected = exact.or_else(|| Path::get(&path, &map, document.default_paths()));
             prop_assert_eq!(value_at(&document, &path).ok(), expected.cloned(), "{}", path);
         }

@@ -1,5 +1,6 @@
 use super::*;
 use crate::Document;
+use crate::document::DocumentExt;
 use crate::tree::letter_case::NAMES_READ;
 
 fn document(yaml: &str) -> RawMap {

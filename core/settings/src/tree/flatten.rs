@@ -15,7 +15,7 @@ pub use super::path_limit::MAX_DEPTH;
 use super::path_limit::check_paths;
 use super::raw_value::{RawMap, RawValue};
 use super::value::{Map, Value};
-use common::error::{Error, ErrorKind, Result};
+use common::error::{Error, ErrorExt, ErrorKind, Result};
 
 /// The leaves of a document by path.
 pub type Leaves = BTreeMap<String, Leaf>;

@@ -2,6 +2,7 @@ use proptest::prelude::*;
 
 use super::*;
 use crate::Document;
+use crate::document::DocumentExt;
 use crate::tree::raw_value::RawValue;
 
 /// Has few names and values, so that two documents have parts in common.

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use futures_util::future::{BoxFuture, FutureExt};
-use settings::document::Document;
+use settings::document::{Document, DocumentExt};
 use settings::patch::Patch;
 use settings::report::Reporter;
 use settings::source::{Approval, Managed, Source, StoreBackend};

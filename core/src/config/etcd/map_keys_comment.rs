@@ -5,10 +5,10 @@
 
 use std::fmt::Write;
 
+use settings::formats::yaml;
 use settings::tree::flatten::MAX_DEPTH;
 use settings::tree::letter_case::lower;
 use settings::tree::raw_value::RawValue;
-use settings::formats::yaml;
 
 pub(super) const COMMENT_START: &str = " # [";
 

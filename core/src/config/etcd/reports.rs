@@ -7,7 +7,7 @@ use futures_util::{FutureExt, StreamExt, stream};
 
 use super::saved::Saved;
 use super::{EtcdSource, read};
-use crate::base::error::{Error, ErrorKind, Result, printable};
+use crate::base::error::{Error, ErrorExt, ErrorKind, Result, printable};
 use crate::base::time::Deadline;
 use crate::kv::{Change, KvWatch, WatchUpdate};
 use crate::protocol::kv_client::{KeyValue, Range};

@@ -8,6 +8,7 @@ use super::leaves::{Leaf, StoredState, expand_within_limits, malformed, without_
 use crate::base::error::{Error, Result};
 use crate::base::time::Deadline;
 use crate::protocol::watch::{Change, Update};
+use settings::document::DocumentExt;
 use settings::source::ConfigChange;
 use settings::watched::Watched;
 

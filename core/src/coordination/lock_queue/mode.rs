@@ -5,7 +5,7 @@
 
 use std::cmp::Reverse;
 
-use crate::base::error::{Error, Result};
+use crate::base::error::{Error, ErrorExt, Result};
 use crate::base::keyspace::{SHARED_LOCK_MARKER, direct_child_name, prefix_end};
 use crate::protocol::kv_client::{KeyValue, Range, SortBy};
 

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use super::shared_state::PublisherState;
 use super::status::RegistrationState;
-use crate::base::event_stream::EventStream;
+use crate::base::event_stream::{self, EventStream};
 
 /// The changes of a registration's state. It does not keep the registration alive.
 #[must_use = "the subscription ends when this is dropped"]
@@ -39,7 +39,7 @@ impl RegistrationChanges {
 
     /// The results of [`next`](Self::next) as a stream.
     pub fn into_stream(self) -> EventStream<RegistrationState> {
-        EventStream::new(self, |mut changes| async { Some((changes.next().await?, changes)) })
+        event_stream::new(self, |mut changes| async { Some((changes.next().await?, changes)) })
     }
 }
 

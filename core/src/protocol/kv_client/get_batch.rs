@@ -25,7 +25,7 @@ use tokio::sync::{Notify, oneshot};
 
 use super::{KeyValue, KvClient, Op, OpResult, Txn, TxnResult, check_key};
 use crate::base::error::outage::{PendingRequests, note_outcome};
-use crate::base::error::{Error, ErrorKind, Result};
+use crate::base::error::{Error, ErrorExt, ErrorKind, Result};
 use crate::base::sync::locked;
 use crate::base::tasks::Tasks;
 use crate::base::time::Deadline;

@@ -8,7 +8,7 @@ use tokio::task::JoinHandle;
 use super::cursor::Cursor;
 use super::target::Target;
 use super::{ResyncCause, Watches};
-use crate::base::error::{Error, ErrorKind, Result};
+use crate::base::error::{Error, ErrorExt, ErrorKind, Result};
 use crate::base::pending_read::PendingRead;
 use crate::base::time::Backoff;
 use crate::protocol::kv_client::{KvClient, StoreRevision};

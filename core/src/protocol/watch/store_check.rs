@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use super::Watches;
 use super::seen_changes::{Finding, SeenChange, SeenChanges, digest_of};
-use crate::base::error::{ErrorKind, Result};
+use crate::base::error::{ErrorExt, ErrorKind, Result};
 use crate::base::sync::locked;
 use crate::base::time::Backoff;
 use crate::protocol::kv_client::Range;

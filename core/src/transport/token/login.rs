@@ -11,7 +11,7 @@ use tokio::sync::{MutexGuard, oneshot};
 
 use super::{AuthOutcome, Login, Refusal, TokenVersion, Tokens};
 use crate::base::client_config::Credentials;
-use crate::base::error::{Error, ErrorKind, Result};
+use crate::base::error::{Error, ErrorExt, ErrorKind, Result};
 use crate::base::sync::locked;
 use crate::base::tasks::Tasks;
 use crate::base::time::{Deadline, SuspendAwareInstant};

@@ -4,7 +4,8 @@ use std::ffi::CStr;
 use std::sync::Arc;
 
 use gocore_etcd_core::Document;
-use gocore_etcd_core::config::engine::Candidate;
+use settings::document::DocumentExt;
+use settings::manager::Candidate;
 
 use super::fields::{Filled, Table};
 use crate::config::json::json;

@@ -1,6 +1,6 @@
 //! Reads a duration as a number of units, for getters and for members of a struct. No I/O.
 
-use gocore_etcd_core::config::engine::parse_duration;
+use ::common::duration::parse_duration;
 
 /// The unit of milliseconds, in nanoseconds.
 pub(super) const MILLISECOND: u128 = 1_000_000;

@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use gocore_etcd_core::bridge::new_error;
-use gocore_etcd_core::config::engine::Assignment;
 use gocore_etcd_core::{Error, ErrorKind, Result};
+use settings::manager::Assignment;
 
 const OVERTAKEN: &str = "not stored: a later blocking call has set or unset this path";
 

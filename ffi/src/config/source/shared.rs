@@ -4,8 +4,8 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use gocore_etcd_core::bridge::{Span, Timeout, new_error};
-use gocore_etcd_core::config::engine::CustomSource;
 use gocore_etcd_core::{Document, ErrorKind, EtcdSource, FileSource, Result, Source};
+use settings::custom::CustomSource;
 
 use crate::common::args::{Handle, optional_handle, parse_timeout};
 use crate::common::background::Background;

@@ -4,12 +4,12 @@ use std::collections::HashMap;
 use std::collections::hash_map::Entry;
 
 use gocore_etcd_core::bridge::invalid;
-use gocore_etcd_core::config::engine::{RawMap, RawValue};
 use gocore_etcd_core::config::{Map, Value};
 use pyo3::IntoPyObjectExt;
 use pyo3::exceptions::PyTypeError;
 use pyo3::prelude::*;
 use pyo3::types::{PyBool, PyDict, PyFloat, PyInt, PyList, PyMapping, PyString, PyTuple};
+use settings::tree::raw_value::{RawMap, RawValue};
 
 use crate::shared::error::to_py_err;
 use crate::shared::interpreter::PackageItem;

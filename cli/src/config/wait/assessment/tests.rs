@@ -6,7 +6,7 @@
 
 use std::collections::BTreeMap;
 
-use gocore_etcd_core::config::engine::ReportState::{self, Applied, Failed, Refused};
+use settings::report::ReportState::{self, Applied, Failed, Refused};
 
 use self::Ending::{Stays, Undone};
 use self::Event::{Crashes, Decides, EtcdFails, EtcdReturns, Exits, Overwritten};

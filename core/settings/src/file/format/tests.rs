@@ -4,11 +4,11 @@ use proptest::prelude::*;
 use proptest::sample::Index;
 
 use super::*;
-use crate::document::Document;
+use crate::document::{Document, DocumentExt};
 use crate::file::text;
+use crate::formats::yaml::Heirs;
 use crate::tree::value::Map;
 use crate::tree::value::tests::{any_document, any_value};
-use crate::formats::yaml::Heirs;
 
 const FORMATS: [FileFormat; 3] = [FileFormat::Yaml, FileFormat::Json, FileFormat::Toml];
 

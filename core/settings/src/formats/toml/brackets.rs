@@ -8,9 +8,9 @@ use std::ops::Range;
 use toml_edit::{InlineTable, Value as Toml};
 
 use super::{is_spelling_of, write};
+use crate::formats::align::{self, Step};
 use crate::tree::path::Node;
 use crate::tree::raw_value::{Entries, RawValue};
-use crate::formats::align::{self, Step};
 
 /// What becomes of an item of a list, or of an entry of an inline table.
 enum Edit {

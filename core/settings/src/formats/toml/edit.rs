@@ -9,9 +9,9 @@ use toml_edit::{ArrayOfTables, Item, Key, Table};
 
 use super::brackets::Values;
 use super::{Reader, parse, write};
+use crate::formats::align::{self, Step};
 use crate::tree::path::Node;
 use crate::tree::raw_value::{Entries, RawValue};
-use crate::formats::align::{self, Step};
 
 /// None if the text is not valid.
 pub(crate) fn edit(text: &str, wanted: &Entries) -> Option<String> {

@@ -1,5 +1,5 @@
 use super::*;
-use crate::document::Document;
+use crate::document::{Document, DocumentExt};
 
 fn entries(yaml: &str) -> Entries {
     Document::from_yaml(yaml).unwrap().raw().entries.clone()

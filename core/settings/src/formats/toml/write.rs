@@ -2,10 +2,10 @@
 
 use toml_edit::{Key, Value as Toml};
 
+use crate::formats::json_string;
 use crate::tree::path::Node;
 use crate::tree::raw_value::{Entries, RawValue};
 use crate::tree::value::Value;
-use crate::formats::json_string;
 use common::escape::escape;
 
 /// TOML has no `{}`, and a watch takes a blank file for a missing one.

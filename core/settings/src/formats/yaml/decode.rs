@@ -7,10 +7,10 @@ use super::read::{Kind, Node, Tree};
 use super::unread::{MAX_UNREAD, tag_error};
 use super::write::write_inline;
 use super::{expansion, hints, resolve, tagged};
+use crate::formats::{MAX_NODES, ParsedText, TextError};
 use crate::tree::flatten::MAX_DEPTH;
 use crate::tree::raw_value::{Entries, RawValue};
 use crate::tree::value::Value;
-use crate::formats::{MAX_NODES, ParsedText, TextError};
 
 /// How many values aliases may add. Go's yaml.v2 has a similar limit. Maps and long strings count as several.
 const MAX_VALUES_FROM_ALIASES: usize = 400_000;

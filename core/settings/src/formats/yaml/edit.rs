@@ -17,9 +17,9 @@ pub(crate) use self::heirs::Heirs;
 use super::decode;
 use super::layout::Layout;
 use super::read::{Kind, Tree};
+use crate::formats::{EditError, MAX_NODES};
 use crate::tree::raw_value::{Entries, RawMap, RawValue};
 use crate::tree::value::Value;
-use crate::formats::{EditError, MAX_NODES};
 
 /// The maximum number of editing passes. One is enough, unless a change has an effect elsewhere: on the aliases of a
 /// value, or on a string at the end of the file.

@@ -1,8 +1,8 @@
 //! Finds where the entries of a document are written in its text.
 
 use super::read::{Kind, Node, Tree};
-use crate::tree::path::index;
 use crate::formats::{MAX_NODES, Place};
+use crate::tree::path::index;
 
 /// The place of each entry that these keys and indexes lead to. None for one that comes from an alias or from `<<`.
 pub(crate) fn places_of(text: &str, paths: &[Vec<String>]) -> Vec<Option<Place>> {

@@ -8,10 +8,10 @@ use granit_parser::{Event, Marker, Parser, ScalarStyle, Span, StructureStyle, Ta
 use super::hints::{self, from_scan_error};
 use super::separators::Separators;
 use super::{dialect, resolve, spaces, unread, warnings};
+use crate::formats::{MAX_BYTES, TextError, too_long};
 use crate::tree::flatten::MAX_DEPTH;
 use crate::tree::json;
 use crate::tree::value::Value;
-use crate::formats::{MAX_BYTES, TextError, too_long};
 
 /// How many unknown tags and misplaced comments, and how many unusual spaces, are reported.
 const MAX_WARNINGS: usize = 10;

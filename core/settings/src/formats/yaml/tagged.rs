@@ -2,10 +2,10 @@
 
 use super::read::{Kind, Tree};
 use super::unread::tag_error;
+use crate::formats::MAX_BYTES;
 use crate::tree::letter_case::lower;
 use crate::tree::raw_value::PartlyRead;
 use crate::tree::value::Value;
-use crate::formats::MAX_BYTES;
 
 /// None if a tag concerns the whole document, or if the list would be longer than a text may be. The tree must have
 /// been decoded, which limits its depth and its aliases.

@@ -1,12 +1,13 @@
 //! Refuses a null that the base stores by leaving out its key, as TOML does, where the program would get another value.
 
 use super::shared_state::SharedState;
+use crate::document::DocumentExt;
 use crate::edit::find_with;
 use crate::patch::Patch;
 use crate::tree::path::{KeyIndex, Path};
 use crate::tree::raw_value::{Entries, RawValue};
 use crate::tree::value::{Map, Value};
-use common::error::{Error, Result};
+use common::error::{Error, ErrorExt, Result};
 
 impl<V: Clone> SharedState<V> {
     /// `result` is the program's configuration with `patch`. The layers must not be locked.

@@ -2,7 +2,7 @@
 
 use super::shared_state::SharedState;
 use crate::manager::write::upper_values::mask_mounted;
-use common::error::Error;
+use common::error::{Error, ErrorExt};
 
 impl<V> SharedState<V> {
     /// See [`Engine::mask_secrets`](super::Engine::mask_secrets).

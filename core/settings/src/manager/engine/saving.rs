@@ -3,7 +3,7 @@
 use common::error::{ErrorKind, Result};
 
 use super::shared_state::SharedState;
-use crate::document::Document;
+use crate::document::{Document, DocumentExt};
 use crate::manager::write::unnamed_file;
 use crate::patch::Patch;
 

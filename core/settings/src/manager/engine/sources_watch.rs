@@ -16,7 +16,7 @@ use crate::manager::layers::Generation;
 use crate::manager::layers::source_state::SourceState;
 use crate::source::SourceWatch;
 use crate::tree::raw_value::RawMap;
-use common::error::{Error, ErrorKind, Result};
+use common::error::{Error, ErrorExt, ErrorKind, Result};
 
 const OP: &str = "config.watch";
 

@@ -3,7 +3,7 @@
 use std::sync::{Arc, OnceLock};
 
 use super::Generation;
-use crate::document::Document;
+use crate::document::{Document, DocumentExt};
 use crate::manager::fields::reading::Reading;
 use crate::manager::setup::{RustType, Settings};
 use crate::tree::declared_names::Names;

@@ -3,7 +3,7 @@
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
-use crate::document::Document;
+use crate::document::{Document, DocumentExt};
 use crate::report::Stamp;
 use crate::source::{ConfigChange, PendingLoad, SourceWatch};
 use crate::tree::raw_value::RawMap;

@@ -3,9 +3,9 @@ use std::collections::BTreeMap;
 use proptest::prelude::*;
 
 use super::*;
+use crate::formats::yaml;
 use crate::tree::raw_value::Variant;
 use crate::tree::value::Map;
-use crate::formats::yaml;
 
 /// Parses a document from YAML, keeping the text in which each value was written.
 pub(in crate::manager) fn raw(text: &str) -> RawMap {

@@ -10,7 +10,7 @@ use std::cell::LazyCell;
 use serde::de::DeserializeOwned;
 
 use crate::de::{self, Asked, Cause, Mismatch, Visit};
-use crate::document::Document;
+use crate::document::{Document, DocumentExt};
 use crate::manager::fields::{Field, Kind};
 use crate::manager::setup::Settings;
 use crate::tree::change::difference;

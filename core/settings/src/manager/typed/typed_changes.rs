@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use tokio::sync::watch;
 
-use common::event_stream::EventStream;
+use common::event_stream::{self, EventStream};
 
 /// The changes of a [`Manager`](crate::Manager)'s configuration. It does not keep the manager alive.
 #[must_use = "the subscription ends when this is dropped"]
@@ -29,7 +29,7 @@ impl<T: Send + Sync + 'static> ManagerChanges<T> {
 
     /// The results of [`next`](Self::next) as a stream.
     pub fn into_stream(self) -> EventStream<Arc<T>> {
-        EventStream::new(self, |mut changes| async { Some((changes.next().await?, changes)) })
+        event_stream::new(self, |mut changes| async { Some((changes.next().await?, changes)) })
     }
 }
 

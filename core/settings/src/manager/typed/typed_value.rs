@@ -7,7 +7,7 @@ use serde::de::DeserializeOwned;
 
 use super::conversion::{Attempt, Conversion, missing_field};
 use crate::de::{self, Asked, Cause, Mismatch, Visit};
-use crate::document::Document;
+use crate::document::{Document, DocumentExt};
 use crate::manager::fields::reading::Reading;
 use crate::manager::layers::Stack;
 use crate::manager::merge::merge;

@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 
 use super::copy;
 use super::keys::HistoryKeys;
-use crate::base::error::{Error, Result};
+use crate::base::error::{Error, ErrorExt, Result};
 use crate::base::keyspace::prefix_end;
 use crate::base::time::MAX_UNIX_SECONDS;
 use crate::config::etcd::leaves::{Leaves, StoredState};

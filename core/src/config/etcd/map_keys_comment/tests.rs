@@ -3,8 +3,8 @@ use proptest::prelude::*;
 use super::*;
 use crate::config::arbitrary::{any_text, any_value};
 use settings::document::Document;
-use settings::tree::value::Value;
 use settings::formats::yaml::write_inline;
+use settings::tree::value::Value;
 
 proptest! {
     /// A name is the list of map keys that lead to a value, in their original letter case.

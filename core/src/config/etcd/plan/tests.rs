@@ -6,8 +6,8 @@ use super::*;
 use crate::config::arbitrary::any_value;
 use crate::protocol::kv_client::KeyValue;
 use crate::transport::wire::{self, CompareResult, CompareTarget, CompareValue, Operation, TxnRequest};
-use settings::tree::value::{Map, Value};
 use settings::formats::yaml::write_inline;
+use settings::tree::value::{Map, Value};
 
 const PREFIX: &str = "/p/config/c/";
 

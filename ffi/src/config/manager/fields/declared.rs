@@ -1,7 +1,7 @@
 //! What a table tells the core: the defaults, the schema, and the fields that variables, flags and secrets set. No I/O.
 
-use gocore_etcd_core::config::engine::{Field, Kind};
 use gocore_etcd_core::config::{Map, Value};
+use settings::manager::{Field, Kind};
 
 use super::scalar::{CType, Scalar, one_of};
 use super::table::{Element, Member, Shape, Table};

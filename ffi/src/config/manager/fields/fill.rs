@@ -5,9 +5,11 @@
 use std::ffi::{CString, c_void};
 use std::{fmt, ptr};
 
-use gocore_etcd_core::config::engine::{
-    Entries, RawValue, ValueKind, contains_password, is_secret_name, key_in_path, normalize_name,
-};
+use ::common::secrets::{contains_password, is_secret_name};
+use settings::tree::letter_case::normalize_name;
+use settings::tree::path::key_in_path;
+use settings::tree::raw_value::{Entries, RawValue};
+use settings::tree::value_kind::ValueKind;
 
 use super::table::{Element, Member, Shape, Table};
 

@@ -6,7 +6,8 @@ use std::ffi::CString;
 use std::ops::RangeInclusive;
 
 use gocore_etcd_core::config::Value;
-use gocore_etcd_core::config::engine::{RawValue, normalize_name};
+use settings::tree::letter_case::normalize_name;
+use settings::tree::raw_value::RawValue;
 
 use crate::config::manager::duration;
 

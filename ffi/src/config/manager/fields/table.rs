@@ -2,7 +2,7 @@
 
 use std::collections::HashMap;
 
-use gocore_etcd_core::config::engine::RawValue;
+use settings::tree::raw_value::RawValue;
 
 use super::scalar::Scalar;
 

@@ -4,10 +4,10 @@
 
 use super::editor::{Editor, EntryEdit};
 use super::slots::Slot;
-use crate::tree::raw_value::RawValue;
+use crate::formats::json_string;
 use crate::formats::yaml::read::{Node, skip_whitespace};
 use crate::formats::yaml::write::{write_inline, write_key};
-use crate::formats::json_string;
+use crate::tree::raw_value::RawValue;
 
 impl Editor<'_> {
     pub(super) fn edit_in_brackets(

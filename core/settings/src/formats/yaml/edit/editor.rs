@@ -4,15 +4,15 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
 use super::slots::{Slot, slots};
-use crate::tree::path::Node as _;
-use crate::tree::raw_value::{Entries, RawValue};
-use crate::tree::value::Value;
+use crate::formats::MAX_BYTES;
+use crate::formats::align::{self, Step};
 use crate::formats::yaml::decode;
 use crate::formats::yaml::layout::Layout;
 use crate::formats::yaml::read::{Kind, Node, Tree};
 use crate::formats::yaml::write::write_inline;
-use crate::formats::MAX_BYTES;
-use crate::formats::align::{self, Step};
+use crate::tree::path::Node as _;
+use crate::tree::raw_value::{Entries, RawValue};
+use crate::tree::value::Value;
 
 const NULL: &RawValue = &RawValue::Scalar { value: Value::Null, text: None };
 

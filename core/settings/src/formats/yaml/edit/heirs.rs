@@ -4,9 +4,9 @@ use std::collections::BTreeSet;
 
 use super::editor::Editor;
 use super::slots::Slot;
-use crate::tree::raw_value::Entries;
 use crate::formats::yaml::read::{Kind, Node, Tree};
 use crate::formats::{EditError, MAX_NODES};
+use crate::tree::raw_value::Entries;
 
 /// What an edit does if a change would also reach values that are to stay.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

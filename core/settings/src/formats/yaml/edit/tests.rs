@@ -1,12 +1,12 @@
 use proptest::prelude::*;
 
 use super::*;
-use crate::document::Document;
+use crate::document::{Document, DocumentExt};
+use crate::formats::yaml::parse;
+use crate::formats::yaml::write::write_inline;
 use crate::tree::change;
 use crate::tree::value::Map;
 use crate::tree::value::tests::any_text;
-use crate::formats::yaml::parse;
-use crate::formats::yaml::write::write_inline;
 
 fn map(text: &str) -> Map {
     match parse(text) {

@@ -1,6 +1,6 @@
 //! Lets the order of the layers decide between two names of one field, for a type of another language. No I/O.
 
-use crate::document::Document;
+use crate::document::{Document, DocumentExt};
 use crate::manager::engine::candidate::Candidate;
 use crate::manager::merge::merge_into;
 use crate::manager::mistakes::origins::merged_with_layers;

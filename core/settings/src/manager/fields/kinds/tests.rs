@@ -1,5 +1,6 @@
 use super::*;
 use crate::Document;
+use crate::document::DocumentExt;
 
 const DEFAULTS: &str = "{port: 80, ratio: 0.5, name: a, debug: false, any: null, tls: {cert: a}, hosts: [{zip: a}], \
                         ports: [80], rules: [{equals: 404, open: true, or: [{open: true}]}]}";
