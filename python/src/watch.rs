@@ -1,6 +1,6 @@
 //! Watches keys.
 
-use gocore_etcd_core::bridge::{Runtime, stream_until_end};
+use gocore_etcd_core::bridge::{Runtime, stream_until_end, tolerate_proxy};
 use gocore_etcd_core::{self as core, Change, KvWatch, WatchOptions, WatchUpdate};
 use pyo3::IntoPyObjectExt;
 use pyo3::prelude::*;
@@ -30,12 +30,12 @@ pub(crate) struct OptionsArgument {
 
 impl From<OptionsArgument> for WatchOptions {
     fn from(options: OptionsArgument) -> Self {
-        Self::new()
+        let converted = Self::new()
             .prev_kv(options.prev_kv)
             .no_put(options.no_put)
             .no_delete(options.no_delete)
-            .lossless(options.lossless)
-            .tolerate_proxy(options.tolerate_proxy)
+            .lossless(options.lossless);
+        tolerate_proxy(converted, options.tolerate_proxy)
     }
 }
 

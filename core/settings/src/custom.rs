@@ -12,7 +12,7 @@ use futures_util::stream::{self, BoxStream, Stream, StreamExt};
 use tokio::sync::{mpsc, oneshot, watch};
 
 use super::document::{Document, DocumentExt};
-use super::source::{Backend, ConfigChange, PendingLoad, Source, SourceWatch};
+use super::source::{Backend, ConfigChange, PendingLoad, Source, SourceWatch, WatchState};
 use super::tree::flatten::check_size;
 use super::tree::json;
 use super::tree::path_limit::check_paths;
@@ -303,8 +303,8 @@ impl SourceWatch for CustomWatch {
         async { self.changes.next().await.unwrap_or_else(|| Err(Error::closed("config.watch"))) }.boxed()
     }
 
-    fn pending_load(&self) -> Option<PendingLoad> {
-        Some(self.pending_load.clone())
+    fn state(&self) -> WatchState {
+        WatchState { pending_load: Some(self.pending_load.clone()), ..WatchState::default() }
     }
 }
 

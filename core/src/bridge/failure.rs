@@ -4,7 +4,7 @@ use std::fmt;
 
 use crate::base::error::{Error, ErrorExt, ErrorKind, Result};
 use crate::election;
-use crate::protocol::kv_client;
+use crate::protocol::kv_client::{self, Range, Txn};
 
 /// Checks that a key is valid.
 ///
@@ -12,6 +12,22 @@ use crate::protocol::kv_client;
 /// InvalidArgument.
 pub fn check_key(op: &'static str, key: &[u8]) -> Result<()> {
     kv_client::check_key(op, key)
+}
+
+/// Checks that a range is valid.
+///
+/// # Errors
+/// InvalidArgument.
+pub fn check_range(op: &'static str, range: &Range) -> Result<()> {
+    range.check(op)
+}
+
+/// Checks that a transaction is valid.
+///
+/// # Errors
+/// InvalidArgument.
+pub fn check_txn(op: &'static str, txn: &Txn) -> Result<()> {
+    txn.check(op)
 }
 
 /// Checks that a lease id is valid.

@@ -81,7 +81,7 @@ pub struct WatchOptions {
     no_put: bool,
     no_delete: bool,
     lossless: bool,
-    tolerates_proxy: bool,
+    pub(crate) tolerates_proxy: bool,
 }
 
 impl WatchOptions {
@@ -138,13 +138,6 @@ impl WatchOptions {
     /// `docs/keys.md`.
     pub fn lossless(mut self, lossless: bool) -> Self {
         self.lossless = lossless;
-        self
-    }
-
-    /// For the API of python-etcd3: a lossless watch continues with a warning where etcd's gRPC proxy may skip changes.
-    #[doc(hidden)]
-    pub fn tolerate_proxy(mut self, tolerates_proxy: bool) -> Self {
-        self.tolerates_proxy = tolerates_proxy;
         self
     }
 

@@ -7,7 +7,7 @@ use std::time::{Duration, UNIX_EPOCH};
 use etcd_client::{AlarmAction, AlarmOptions, AlarmType};
 use gocore_etcd_core::JobState::{Failed, Interrupted, Running, Succeeded};
 use gocore_etcd_core::bridge::{StopSignal, WorkGuard, WorkOwner};
-use gocore_etcd_core::lock::job::{RunOutcome, Scheduler};
+use gocore_etcd_core::lock::job::supervised::{RunOutcome, Scheduler, prepare_schedule};
 use gocore_etcd_core::{Client, ErrorKind, JobSchedule, LossReason, OnceOptions, Run};
 use gocore_etcd_tests::fixtures::is_pending_for_a_while;
 use gocore_etcd_tests::{Log, Proxy, Server, eventually};
@@ -26,7 +26,7 @@ async fn record_first_success(client: &Client) {
 
 /// Claims the next due time as C and Python do, which begin the work later.
 async fn claim(client: &Client, schedule: JobSchedule) -> (Scheduler, Arc<Run>) {
-    let scheduler = client.prepare_schedule("job", schedule).expect("a scheduler");
+    let scheduler = prepare_schedule(client, "job", schedule).expect("a scheduler");
     let run = timeout(WAIT_TIMEOUT, scheduler.next_run(client)).await.expect("in time").expect("no error");
     (scheduler, run.expect("a run"))
 }

@@ -9,7 +9,7 @@ use tokio::time::{Instant, sleep_until};
 use super::notifications::Notifications;
 use super::{FileSource, LOAD, OPEN_WRITER, SeenContent};
 use crate::document::{Document, DocumentExt};
-use crate::source::{ConfigChange, PendingLoad, SourceWatch};
+use crate::source::{ConfigChange, PendingLoad, SourceWatch, WatchState};
 use crate::tree::raw_value::{PartlyRead, RawMap};
 use crate::tree::unread_name::UnreadName;
 use crate::watched::Watched;
@@ -249,12 +249,12 @@ impl SourceWatch for FileWatch {
         .boxed()
     }
 
-    fn pending_load(&self) -> Option<PendingLoad> {
-        Some(self.pending_load.clone())
-    }
-
-    fn has_found_blank_file(&self) -> bool {
-        self.is_blank
+    fn state(&self) -> WatchState {
+        WatchState {
+            staleness: None,
+            pending_load: Some(self.pending_load.clone()),
+            has_found_blank_file: self.is_blank,
+        }
     }
 }
 

@@ -3,7 +3,7 @@
 use std::pin::pin;
 use std::time::{Duration, Instant};
 
-use gocore_etcd_core::bridge::Timeout;
+use gocore_etcd_core::bridge::{Timeout, request_timeout};
 
 use super::WriteOrder;
 
@@ -26,7 +26,7 @@ impl Limit {
                 let state = self.order.lock();
                 let since = state.last_success.map_or(self.called, |at| at.max(self.called));
                 match &self.order.client {
-                    Some(client) => Some(client.request_timeout().saturating_sub(since.elapsed())),
+                    Some(client) => Some(request_timeout(client).saturating_sub(since.elapsed())),
                     None => state.last_in_vain.filter(|sent| *sent >= since).map(|_| Duration::ZERO),
                 }
             }

@@ -6,7 +6,7 @@
 use std::ffi::{c_char, c_void};
 use std::sync::Arc;
 
-use gocore_etcd_core::bridge::{Span, Timeout, schedule_key};
+use gocore_etcd_core::bridge::{Span, Timeout, request_timeout, schedule_key};
 use gocore_etcd_core::{Client, Result};
 
 use super::listing::{gocore_etcd_job_listing, gocore_etcd_jobs_callback};
@@ -55,7 +55,7 @@ impl Steering {
     fn run_and_wait(&self) -> Request<gocore_etcd_job_listing> {
         let (client, name) = (self.client.client.clone(), self.name.clone());
         let timeout = match self.timeout {
-            Timeout::Default => Timeout::After(client.request_timeout()),
+            Timeout::Default => Timeout::After(request_timeout(&client)),
             given => given,
         };
         let earlier = self.client.writes.release(self.op, self.key.clone().into(), Timeout::Never, async { Ok(()) });

@@ -5,8 +5,7 @@
 
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
-use gocore_etcd_core::lock::job::supervised::begin_work;
-use gocore_etcd_core::lock::job::{RunOutcome, Scheduler};
+use gocore_etcd_core::lock::job::supervised::{RunOutcome, Scheduler, begin_work};
 use gocore_etcd_core::{Client, JobSchedule, Result};
 use tokio::sync::watch;
 use tokio::task::JoinSet;

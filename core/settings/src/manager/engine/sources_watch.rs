@@ -142,7 +142,7 @@ impl<V: Clone + Send + Sync + 'static> Watch<V> {
                     self.sources[watch_index].1 = watch;
                     continue;
                 }
-                let change = match self.sources[watch_index].1.has_found_blank_file() {
+                let change = match self.sources[watch_index].1.state().has_found_blank_file {
                     _ if !is_missing || source == 0 => change,
                     // A blank file is what a failed script or a full disk leaves.
                     true if layers.sources()[source].has_values() => Err(self.shared.blank_overlay(OP, source)),

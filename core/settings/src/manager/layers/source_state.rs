@@ -99,8 +99,9 @@ impl SourceState {
     pub(crate) fn set_watch(&mut self, alive: &Arc<()>, watch: &dyn SourceWatch) {
         self.watch = Arc::downgrade(alive);
         self.has_watch_started = false;
-        self.staleness = watch.staleness();
-        self.pending_load = watch.pending_load();
+        let state = watch.state();
+        self.staleness = state.staleness;
+        self.pending_load = state.pending_load;
     }
 
     /// For how long the watch has been waiting for a load, if that is longer than normal.

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::mem::take;
 
-use super::{Cmp, Compare, Op, OpResult, Txn, TxnResult};
+use super::{Compare, Op, OpResult, Txn, TxnResult};
 use crate::transport::wire::CompareValue;
 
 /// The fencing condition of a lock or leadership. It holds in etcd for as long as the owner holds the lock or
@@ -87,14 +87,6 @@ impl Wrapping {
         let nested =
             result.results.iter_mut().filter_map(|op| if let OpResult::Txn(txn) = op { Some(txn) } else { None });
         branch.iter().zip(nested).for_each(|(wrapping, result)| wrapping.restore_shape(result));
-    }
-}
-
-/// For C, where a guard is the key of the owner and its fencing token.
-#[doc(hidden)]
-impl From<(&[u8], i64)> for Guard {
-    fn from((key, token): (&[u8], i64)) -> Self {
-        Self(Compare::create_revision(key, Cmp::Equal, token))
     }
 }
 
