@@ -17,16 +17,3 @@ pub fn boottime() -> Duration {
     assert_eq!(failed, 0, "both clocks always exist");
     Duration::new(now.tv_sec as u64, now.tv_nsec as u32)
 }
-
-/// Keeps tokio's paused clock from advancing while the library reads or writes a file for this thread. tokio advances it
-/// whenever all tasks wait, except during `spawn_blocking`.
-pub fn hold_during_blocking_work() {
-    common::blocking::WRAP_JOB.set(Some(|job| {
-        let (running, ended) = std::sync::mpsc::channel::<()>();
-        tokio::task::spawn_blocking(move || ended.recv());
-        Box::new(move || {
-            job();
-            drop(running);
-        })
-    }));
-}

@@ -8,15 +8,13 @@ use std::time::Duration;
 
 use etcd_client::{EventType, GetOptions, WatchOptions};
 use gocore_etcd_core::{Client, ClientConfig};
+pub use gocore_etcd_test_support::WAIT_TIMEOUT;
 use tokio::task::JoinHandle;
 use tokio::time::{sleep, timeout};
 
 use crate::clock::boottime;
 use crate::process::Event;
 use crate::{Auth, Server};
-
-/// The timeout for things that normally happen at once, while the machine is busy with other tests.
-pub const WAIT_TIMEOUT: Duration = Duration::from_secs(15);
 
 /// The time after which a future that cannot complete is dropped.
 pub const SHORT_WAIT: Duration = Duration::from_millis(150);

@@ -31,7 +31,7 @@
 //! - [`c`]: compiles C and C++ programs with the headers and the built library
 //! - [`documents`]: the code blocks of the documentation, as programs
 //! - [`fixtures`]: helpers that many tests share; [`history`]: the actual history of an election in etcd
-//! - [`eventually`](mod@eventually), [`clock`], [`seed`], [`skip`], [`trace`]: small helpers
+//! - [`eventually`], [`clock`], [`seed`], [`skip`], [`trace`]: small helpers
 //!
 //! The crate [`gocore_etcd_release`] builds the packages that the tests install.
 //!
@@ -48,7 +48,6 @@ pub mod cluster;
 pub mod conformance;
 pub mod debian;
 pub mod documents;
-pub mod eventually;
 pub mod fixtures;
 pub mod go;
 pub mod grpc_proxy;
@@ -73,8 +72,8 @@ pub mod trace;
 
 pub use binary::Etcd;
 pub use cluster::{Cluster, ClusterOptions};
-pub use eventually::eventually;
 pub use gocore_etcd_release::{build_cache, cargo, python};
+pub use gocore_etcd_test_support::eventually;
 pub use grpc_proxy::GrpcProxy;
 pub use metrics::Metrics;
 pub use port::free_port;

@@ -20,17 +20,7 @@ use crate::sync::locked;
 /// because its sources need not have a client.
 ///
 /// # Examples
-/// ```no_run
-/// # async fn example(client: gocore_etcd_core::Client) -> gocore_etcd_core::Result<()> {
-/// use futures_util::StreamExt;
-///
-/// let mut events = client.watch_service("billing")?.into_stream().take(3);
-/// while let Some(event) = events.next().await {
-///     println!("{:?}", event?);
-/// }
-/// # Ok(())
-/// # }
-/// ```
+#[cfg_attr(not(doctest), doc = include_str!("examples/event_stream.md"))]
 #[must_use = "the watch ends when its stream is dropped"]
 pub struct EventStream<T>(
     /// The mutex only makes the stream `Sync`. Polling does not lock it.

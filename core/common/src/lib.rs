@@ -9,6 +9,7 @@
 //! - [`blocking`]: file I/O and name lookups on threads of their own; [`encoding`]: the text of a file
 //! - [`event_stream`], [`pending_read`], [`staleness`]: the parts of a watch, whether of keys or of a file
 //! - [`process`], [`host`]: how this program appears in locks and reports
+//! - `examples/`: the examples of the documentation. They use the core's paths, so they are doctests of the core
 
 #![forbid(unsafe_op_in_unsafe_fn)]
 #![deny(unsafe_code)]

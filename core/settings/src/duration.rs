@@ -9,23 +9,7 @@
 //! If you add this to an existing field, variables and flags for its parts, such as `SHOP_TIMEOUT_SECS`, no longer
 //! apply. Older versions of your program cannot read the string that the next change stores.
 //!
-//! ```
-//! use std::time::Duration;
-//! use gocore_etcd_core::config::{self, Document};
-//!
-//! #[derive(serde::Serialize, serde::Deserialize)]
-//! struct Settings {
-//!     #[serde(with = "config::duration")]
-//!     timeout: Duration,
-//!     // With `with`, serde needs `default` for a field that may be absent.
-//!     #[serde(default, with = "config::duration::option")]
-//!     idle: Option<Duration>,
-//! }
-//!
-//! let settings: Settings = Document::from_yaml("timeout: 1m30s")?.to()?;
-//! assert_eq!((settings.timeout, settings.idle), (Duration::from_secs(90), None));
-//! # Ok::<(), gocore_etcd_core::Error>(())
-//! ```
+#![cfg_attr(not(doctest), doc = include_str!("examples/duration.md"))]
 
 use std::fmt;
 use std::time::Duration;

@@ -15,6 +15,7 @@
 //! - `edit`, `patch`: what a write changes in a stored document
 //! - `report`: what a manager tells its store about a document
 //! - `manager`: merges, validates, watches and writes
+//! - `examples/`: the examples of the documentation. They use the core's paths, so they are doctests of the core
 //!
 //! The *base* is the source that a manager writes to, and *overlays* are further sources on top of it. A *layer* is one
 //! input of the merge: the defaults, a source, the environment, flags or overrides. The result of a merge is a

@@ -126,35 +126,7 @@ pub use self::write::attempt::Attempt;
 /// An overlay must set a list as a whole: a key such as `servers.1.port` in etcd is refused.
 ///
 /// # Examples
-/// ```no_run
-/// use gocore_etcd_core::config::{Manager, changed};
-/// use gocore_etcd_core::{Client, ClientConfig};
-/// use serde::{Deserialize, Serialize};
-///
-/// #[derive(Serialize, Deserialize)]
-/// struct Settings {
-///     host: String,
-///     port: u16,
-/// }
-///
-/// # async fn example() -> gocore_etcd_core::Result<()> {
-/// // With a cache, the program starts with its last known settings while etcd is unavailable.
-/// let config = ClientConfig::new(["127.0.0.1:2379"]).lazy(true).cache_dir("/var/cache/billing");
-/// let client = Client::connect(config).await?;
-/// let settings = Manager::new("billing", Settings { host: "localhost".into(), port: 8080 })
-///     .path("/etc/billing")
-///     .overlay(client.config_source("billing")?)
-///     .validate(|settings: &Settings| if settings.port == 0 { Err("port: must not be 0") } else { Ok(()) });
-/// settings.on_change(|old, new| {
-///     if changed(&old.port, &new.port) {
-///         println!("listening on port {} from now on", new.port);
-///     }
-/// });
-/// settings.start_watch().await?;
-/// println!("{}:{}", settings.get().host, settings.get().port);
-/// # Ok(())
-/// # }
-/// ```
+#[cfg_attr(not(doctest), doc = include_str!("examples/manager.md"))]
 #[must_use = "the watch of a manager ends when it is dropped"]
 pub struct Manager<T, State = Ready> {
     setup: Setup,
@@ -417,19 +389,7 @@ impl<T: DeserializeOwned + Send + Sync + 'static> Manager<T> {
     /// Outside of a tokio runtime.
     ///
     /// # Examples
-    /// ```no_run
-    /// # #[derive(serde::Deserialize)]
-    /// # struct Settings { database: String }
-    /// # async fn reconnect(_: &str) -> std::io::Result<()> { Ok(()) }
-    /// # fn example(settings: gocore_etcd_core::config::Manager<Settings>) {
-    /// settings.on_change_async(|old, new| async move {
-    ///     if old.database != new.database {
-    ///         reconnect(&new.database).await?;
-    ///     }
-    ///     Ok(())
-    /// });
-    /// # }
-    /// ```
+    #[cfg_attr(not(doctest), doc = include_str!("examples/on_change_async.md"))]
     pub fn on_change_async<F>(&self, handler: impl FnMut(Arc<T>, Arc<T>) -> F + Send + 'static)
     where
         F: Future<Output = Result<(), Box<dyn std::error::Error + Send + Sync>>> + Send + 'static,
@@ -550,12 +510,7 @@ impl<T, State> std::fmt::Debug for Manager<T, State> {
 
 /// Whether the stored forms of two configurations, or of two parts of them, differ.
 ///
-/// ```
-/// use gocore_etcd_core::config::changed;
-///
-/// assert!(changed(&["a"], &["b"]));
-/// assert!(!changed(&Some(1), &Some(1)));
-/// ```
+#[cfg_attr(not(doctest), doc = include_str!("examples/changed.md"))]
 pub fn changed<T: Serialize + ?Sized>(old: &T, new: &T) -> bool {
     match (old.serialize(ToValue::Stored), new.serialize(ToValue::Stored)) {
         (Ok(old), Ok(new)) => old != new,

@@ -32,6 +32,8 @@ mod runtime_end;
 mod shared_connection;
 mod slow_links;
 mod start;
+#[cfg(target_os = "linux")]
+mod suspend;
 mod sync;
 mod tls;
 mod tls_cluster;

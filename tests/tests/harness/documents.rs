@@ -175,6 +175,16 @@ fn the_doctests_include_all_pages_that_have_rust() {
 }
 
 #[test]
+fn the_doctests_include_all_examples_of_the_lower_crates() {
+    let doctests = prose(Path::new("core/src/lib.rs"));
+    for example in ["core/common/src/examples", "core/settings/src/examples"].into_iter().flat_map(documents::pages_in)
+    {
+        let path = example.strip_prefix("core").expect("below the core").display();
+        assert!(doctests.contains(&format!("\"../{path}\"")), "core/src/lib.rs does not include {path}");
+    }
+}
+
+#[test]
 fn the_readme_of_the_crate_names_the_oldest_rust() {
     let oldest = format!("Rust {} or newer", env!("CARGO_PKG_RUST_VERSION"));
     assert!(prose(Path::new("core/README.md")).contains(&oldest), "{oldest}");

@@ -107,7 +107,7 @@ async fn a_deleted_file_that_the_client_has_only_read_is_written_again_unless_ac
 
 #[tokio::test(start_paused = true)]
 async fn a_deleted_file_is_written_again_while_the_client_runs_and_when_it_closes() {
-    gocore_etcd_tests::clock::hold_during_blocking_work();
+    gocore_etcd_test_support::clock::hold_during_blocking_work();
     let directory = tempfile::tempdir().unwrap();
     let (config, tasks) = (config(&directory.path().join("cache")), Tasks::new());
     range(&config, &tasks).persist(stamp(1), lazy_snapshot(1));
@@ -122,7 +122,7 @@ async fn a_deleted_file_is_written_again_while_the_client_runs_and_when_it_close
 
 #[tokio::test(start_paused = true)]
 async fn a_failed_write_is_retried() {
-    gocore_etcd_tests::clock::hold_during_blocking_work();
+    gocore_etcd_test_support::clock::hold_during_blocking_work();
     let directory = tempfile::tempdir().unwrap();
     let (obstacle, tasks) = (directory.path().join("file"), Tasks::new());
     std::fs::write(&obstacle, "").unwrap();
@@ -138,7 +138,7 @@ async fn a_failed_write_is_retried() {
 
 #[tokio::test(start_paused = true)]
 async fn a_state_that_is_too_large_is_encoded_once() {
-    gocore_etcd_tests::clock::hold_during_blocking_work();
+    gocore_etcd_test_support::clock::hold_during_blocking_work();
     let directory = tempfile::tempdir().unwrap();
     let (tasks, encoded) = (Tasks::new(), Arc::new(AtomicUsize::new(0)));
     let count = Arc::clone(&encoded);
@@ -158,7 +158,7 @@ async fn a_state_that_is_too_large_is_encoded_once() {
 
 #[tokio::test(start_paused = true)]
 async fn a_program_that_starts_several_things_waits_for_etcd_once() {
-    gocore_etcd_tests::clock::hold_during_blocking_work();
+    gocore_etcd_test_support::clock::hold_during_blocking_work();
     let directory = tempfile::tempdir().unwrap();
     let (config, tasks) = (config(directory.path()), Tasks::new());
     range(&config, &tasks).persist(stamp(1), lazy_snapshot(1));

@@ -66,8 +66,7 @@ async fn a_file_that_is_not_there_yet_is_reported_at_once() {
 async fn the_wait_for_a_writer_ends_when_it_closes_the_file() {
     use std::io::Write;
 
-    use gocore_etcd_tests::eventually;
-    use gocore_etcd_tests::fixtures::WAIT_TIMEOUT;
+    use gocore_etcd_test_support::{WAIT_TIMEOUT, eventually};
 
     let directory = tempfile::tempdir().unwrap();
     let mut watch = FileWatch::new(FileSource::new(directory.path(), "app").unwrap());
@@ -85,8 +84,7 @@ async fn the_wait_for_a_writer_ends_when_it_closes_the_file() {
 async fn a_file_that_stays_open_is_read_after_a_long_pause() {
     use std::io::Write;
 
-    use gocore_etcd_tests::eventually;
-    use gocore_etcd_tests::fixtures::WAIT_TIMEOUT;
+    use gocore_etcd_test_support::{WAIT_TIMEOUT, eventually};
 
     let directory = tempfile::tempdir().unwrap();
     let mut watch = FileWatch::new(FileSource::new(directory.path(), "app").unwrap());
@@ -96,7 +94,7 @@ async fn a_file_that_stays_open_is_read_after_a_long_pause() {
     let is_noticed = async || watch.notifications.is_being_written().then_some(());
     eventually(WAIT_TIMEOUT, "the write is noticed", is_noticed).await;
     tokio::time::pause();
-    gocore_etcd_tests::clock::hold_during_blocking_work();
+    gocore_etcd_test_support::clock::hold_during_blocking_work();
     let written_at = Instant::now();
     assert!(watch.next().await.unwrap().document.is_some());
     assert!(written_at.elapsed() >= READ_INTERVAL);
@@ -107,8 +105,7 @@ async fn a_file_that_stays_open_is_read_after_a_long_pause() {
 async fn a_write_without_an_open_is_read_after_a_short_pause() {
     use std::io::Write;
 
-    use gocore_etcd_tests::eventually;
-    use gocore_etcd_tests::fixtures::WAIT_TIMEOUT;
+    use gocore_etcd_test_support::{WAIT_TIMEOUT, eventually};
 
     let directory = tempfile::tempdir().unwrap();
     // So the watch sees neither an open nor a close, as on Docker Desktop.
@@ -121,7 +118,7 @@ async fn a_write_without_an_open_is_read_after_a_short_pause() {
     watch.postpone_read();
     assert_eq!(watch.next_read_at, watch.written_at + UNSEEN_WRITER_DELAY);
     tokio::time::pause();
-    gocore_etcd_tests::clock::hold_during_blocking_work();
+    gocore_etcd_test_support::clock::hold_during_blocking_work();
     assert_eq!(watch.next().await.unwrap().document, Document::from_yaml("port: 1").ok());
 }
 

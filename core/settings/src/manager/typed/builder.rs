@@ -41,23 +41,7 @@ impl<T: DeserializeOwned + Send + Sync + 'static> Manager<T> {
     /// - A key without a field counts as read: its change calls the handlers, and no warning or report names it.
     ///
     /// # Examples
-    /// ```no_run
-    /// use gocore_etcd_core::config::Manager;
-    ///
-    /// #[derive(serde::Deserialize)]
-    /// struct Settings {
-    ///     database_url: String,
-    ///     #[serde(default)]
-    ///     verbose: bool,
-    /// }
-    ///
-    /// # async fn example() -> gocore_etcd_core::Result<()> {
-    /// let settings = Manager::<Settings>::without_defaults("billing").environment(true).load().await?;
-    /// settings.start_watch().await?;
-    /// println!("verbose: {}", settings.get().verbose);
-    /// # Ok(())
-    /// # }
-    /// ```
+    #[cfg_attr(not(doctest), doc = include_str!("../../examples/without_defaults.md"))]
     pub fn without_defaults(name: &str) -> Manager<T, Unread> {
         Manager::with(Setup { name: name.to_owned(), ..Setup::default() }, None)
     }

@@ -1,9 +1,11 @@
-mod arbitrary;
-
+pub(crate) use gocore_etcd_test_support::arbitrary::any_text;
 use proptest::prelude::*;
 
-pub(crate) use self::arbitrary::{any_text, any_value};
 use super::*;
+
+pub(crate) fn any_value() -> impl Strategy<Value = Value> {
+    gocore_etcd_test_support::arbitrary::any_value()
+}
 
 pub(crate) fn any_document() -> impl Strategy<Value = Map> {
     prop::collection::btree_map(any_text(), any_value(), 0..5)

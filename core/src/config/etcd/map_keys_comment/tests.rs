@@ -1,7 +1,7 @@
+use gocore_etcd_test_support::arbitrary::{any_text, any_value};
 use proptest::prelude::*;
 
 use super::*;
-use crate::config::arbitrary::{any_text, any_value};
 use settings::document::Document;
 use settings::formats::yaml::write_inline;
 use settings::tree::value::Value;
@@ -9,7 +9,10 @@ use settings::tree::value::Value;
 proptest! {
     /// A name is the list of map keys that lead to a value, in their original letter case.
     #[test]
-    fn names_round_trip_and_the_value_is_unchanged(value in any_value(), name in prop::collection::vec(any_text(), 1..4)) {
+    fn names_round_trip_and_the_value_is_unchanged(
+        value in any_value::<Value>(),
+        name in prop::collection::vec(any_text(), 1..4),
+    ) {
         let path = lower(&name.join("."));
         let text = write_inline(&(&value).into()) + &comment(&name);
         let read_value = yaml::read(&text).unwrap().value;

@@ -1,9 +1,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 
+use gocore_etcd_test_support::arbitrary::any_value;
 use proptest::prelude::*;
 
 use super::*;
-use crate::config::arbitrary::any_value;
 use crate::protocol::kv_client::KeyValue;
 use crate::transport::wire::{self, CompareResult, CompareTarget, CompareValue, Operation, TxnRequest};
 use settings::formats::yaml::write_inline;
@@ -143,7 +143,7 @@ fn store(leaves: &Map) -> Store {
 /// At least one leaf (a value with its path), as `flatten` returns them. Few different paths, so that old and new
 /// documents overlap.
 fn any_leaves() -> impl Strategy<Value = Map> {
-    let few = prop::collection::btree_map("[a-c/.]{0,2}|é|\u{10ffff}", any_value(), 1..12);
+    let few = prop::collection::btree_map("[a-c/.]{0,2}|é|\u{10ffff}", any_value::<Value>(), 1..12);
     let many = (1..400usize, 0..3i64).prop_map(|(count, value)| numbered_leaves(count, value));
     prop_oneof![3 => few, 1 => many]
 }

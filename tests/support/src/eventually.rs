@@ -4,6 +4,9 @@ use std::time::Duration;
 
 use tokio::time::{Instant, sleep, timeout};
 
+/// The timeout for things that normally happen at once, while the machine is busy with other tests.
+pub const WAIT_TIMEOUT: Duration = Duration::from_secs(15);
+
 /// The pause between two checks.
 const INTERVAL: Duration = Duration::from_millis(10);
 
