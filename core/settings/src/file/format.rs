@@ -19,7 +19,7 @@ pub enum FileFormat {
     /// YAML, as the Go package reads it.
     Yaml,
     /// JSON. It may have `//` and `/* */` comments, and trailing commas. It is edited as YAML, so a write fails with
-    /// Malformed if a key has more than 1,000 characters, or if the file has the control character NEL unescaped.
+    /// Malformed if a key has more than 1,000 characters, and it escapes control characters such as NEL and DEL.
     Json,
     /// TOML 1.1. A null is stored by leaving out its key. A date or a time is read as a string, so its field needs a
     /// type that reads one, which `toml::value::Datetime` does not.

@@ -150,6 +150,13 @@ pub(crate) fn edit(text: &str, wanted: &RawMap) -> Result<String, EditError> {
         return Ok(write(&wanted.entries).replace('\n', if text.contains("\r\n") { "\r\n" } else { "\n" }));
     }
     yaml::edit_document(text, wanted, Heirs::Keep)
+        .or_else(|_| yaml::edit_document(&escape_controls(text), wanted, Heirs::Keep))
+}
+
+/// Escapes the control characters that JSON allows in a string, and YAML refuses or takes for a line break.
+fn escape_controls(text: &str) -> String {
+    let escape = |text: String, control: char| text.replace(control, &format!("\\u{:04x}", u32::from(control)));
+    ('\u{7f}'..='\u{9f}').fold(text.to_owned(), escape)
 }
 
 pub(crate) fn write(entries: &Entries) -> String {

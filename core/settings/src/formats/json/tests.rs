@@ -16,6 +16,15 @@ fn strings_that_yaml_would_read_differently_stay() {
 }
 
 #[test]
+fn an_edit_escapes_the_control_characters_that_yaml_lacks() {
+    for (control, escaped) in [('\u{7f}', r"\u007f"), ('\u{85}', r"\u0085"), ('\u{9f}', r"\u009f")] {
+        let file = |text: &str, port: u16| format!("{{\n  \"text\": \"a{text}b\", // kept\n  \"port\": {port}\n}}\n");
+        let wanted = RawMap { entries: read(&file(escaped, 2)).unwrap(), ..RawMap::default() };
+        assert_eq!(edit(&file(&control.to_string(), 1), &wanted), Ok(file(escaped, 2)));
+    }
+}
+
+#[test]
 fn a_mistake_is_named_by_its_place_without_the_value() {
     for (text, place, what) in [
         ("{\n\"ä\": hush}", (2, 6), "not JSON"),
