@@ -1,11 +1,12 @@
 //! Operations: started on any thread, completed exactly once, cancelled from anywhere.
 
+use std::any::Any;
 use std::future::Future;
 use std::panic::AssertUnwindSafe;
 use std::sync::{Arc, Mutex, OnceLock, Weak};
 use std::time::Duration;
 
-use futures_util::FutureExt;
+use futures_util::future::{BoxFuture, FutureExt};
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 use tokio_util::task::task_tracker::TaskTrackerToken;
@@ -138,9 +139,26 @@ impl Operation {
         work: impl Future<Output = Result<T>> + Send + 'static,
         complete: impl FnOnce(Result<T>) + Send + 'static,
     ) -> (Self, Work) {
+        let work = work.map(|result| result.map(|value| Box::new(value) as AnyValue));
+        let complete = |result: Result<AnyValue>| {
+            complete(result.map(|value| *value.downcast().expect("the value is that of `work`")));
+        };
+        Self::prepare_boxed(runtime, op, writes, timeout, cancel, Box::pin(work), Box::new(complete))
+    }
+
+    /// Not generic, or it would be compiled for each call of C and Python: that was a fifth of the Python module.
+    fn prepare_boxed(
+        runtime: &Runtime,
+        op: &'static str,
+        writes: bool,
+        timeout: Timeout,
+        cancel: CancelToken,
+        work: BoxFuture<'static, Result<AnyValue>>,
+        complete: Complete,
+    ) -> (Self, Work) {
         let deadline = timeout.deadline();
         let error = move |kind| Error::new(kind, op).with_maybe_applied(writes);
-        let completion = Completion { op, complete: Some(complete), result_type: std::marker::PhantomData };
+        let completion = Completion { op, complete: Some(complete) };
         let (cancel_token, with_known_causes) = (cancel.0.clone(), runtime.known_causes());
         let write = writes.then(|| {
             Arc::new(RunningWrite {
@@ -151,17 +169,14 @@ impl Operation {
         let operation = Self { cancel, write: write.as_ref().map_or_else(Weak::new, Arc::downgrade) };
         let cancelled_writes = write.as_ref().map(|write| write.cancelled_writes.clone());
         // `scope` only lets the work read the deadline; it does not enforce it.
-        // Boxed before it becomes part of another future, which would copy it.
-        let work = Box::pin(
-            AssertUnwindSafe(deadline.scope(async move {
-                panic_for_a_test(op, "work");
-                if let Some(cancelled_writes) = cancelled_writes {
-                    cancelled_writes.wait().await;
-                }
-                work.await
-            }))
-            .catch_unwind(),
-        );
+        let work = AssertUnwindSafe(deadline.scope(async move {
+            panic_for_a_test(op, "work");
+            if let Some(cancelled_writes) = cancelled_writes {
+                cancelled_writes.wait().await;
+            }
+            work.await
+        }))
+        .catch_unwind();
         let work = Box::pin(PendingRequests::count_in(async move {
             let timeout = async {
                 deadline.wait_until_passed().await;
@@ -221,22 +236,24 @@ fn mark_unanswered_write(error: Error) -> Error {
     if error.kind() == ErrorKind::DeadlineExceeded && error.maybe_applied() { error.caused_by_outage() } else { error }
 }
 
+type AnyValue = Box<dyn Any + Send>;
+type Complete = Box<dyn FnOnce(Result<AnyValue>) + Send>;
+
 /// Calls the completion exactly once, even if it is dropped with the runtime.
-struct Completion<T, F: FnOnce(Result<T>)> {
+struct Completion {
     op: &'static str,
-    complete: Option<F>,
-    result_type: std::marker::PhantomData<fn(T)>,
+    complete: Option<Complete>,
 }
 
-impl<T, F: FnOnce(Result<T>)> Completion<T, F> {
-    fn complete(mut self, result: Result<T>) {
+impl Completion {
+    fn complete(mut self, result: Result<AnyValue>) {
         if let Some(complete) = self.complete.take() {
             complete(result);
         }
     }
 }
 
-impl<T, F: FnOnce(Result<T>)> Drop for Completion<T, F> {
+impl Drop for Completion {
     fn drop(&mut self) {
         if let Some(complete) = self.complete.take() {
             complete(Err(Error::closed(self.op)));

@@ -139,7 +139,7 @@ impl Running {
     }
 
     /// Runs `work` in the background and keeps the runtime running until it ends. Signals must be blocked.
-    pub(super) fn spawn(self: &Arc<Self>, work: impl Future<Output = ()> + Send + 'static) {
+    pub(super) fn spawn(self: &Arc<Self>, work: Work) {
         let running = self.clone();
         self.handle().spawn(async move {
             work.await;
@@ -194,10 +194,10 @@ impl Running {
         if not_started.len() == 1 {
             drop(not_started);
             let running = self.clone();
-            self.spawn(async move {
+            self.spawn(Box::pin(async move {
                 let all = std::mem::take(&mut *locked(&running.not_started.0));
                 all.into_iter().for_each(|work| running.spawn(work));
-            });
+            }));
         }
     }
 }

@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use futures_util::future::BoxFuture;
 use http::{Request, Response};
 use tonic::body::Body;
 use tonic::{Code, Status};
@@ -20,13 +21,17 @@ const OP: &str = "client.raw";
 
 impl Transport {
     /// An etcd-client on this transport. Its requests and streams get the same failover and token handling.
-    pub(crate) async fn raw_client(&self) -> Result<etcd_client::Client> {
-        let transport = self.clone();
-        let service = tower::service_fn(move |request| transport.clone().send_raw(request));
-        // Given no user, etcd-client sends no request here.
-        let client =
-            etcd_client::Client::from_channel(etcd_client::Channel::Custom(BoxCloneSyncService::new(service)), None);
-        client.await.map_err(|error| Error::new(ErrorKind::Internal, OP).with_source(error))
+    pub(crate) fn raw_client(&self) -> BoxFuture<'_, Result<etcd_client::Client>> {
+        Box::pin(async move {
+            let transport = self.clone();
+            let service = tower::service_fn(move |request| transport.clone().send_raw(request));
+            // Given no user, etcd-client sends no request here.
+            let client = etcd_client::Client::from_channel(
+                etcd_client::Channel::Custom(BoxCloneSyncService::new(service)),
+                None,
+            );
+            client.await.map_err(|error| Error::new(ErrorKind::Internal, OP).with_source(error))
+        })
     }
 
     async fn send_raw(self, request: Request<Body>) -> Result<Response<Body>, BoxError> {

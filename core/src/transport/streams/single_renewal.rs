@@ -7,6 +7,7 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
+use futures_util::future::BoxFuture;
 use tokio::time::sleep;
 
 use super::keep_alive_stream::OP;
@@ -27,41 +28,49 @@ impl Transport {
     ///
     /// # Cancel safety
     /// Dropping the future ends the streams. The lease may be renewed or not.
-    pub(crate) async fn renew_lease(&self, id: i64, deadline: Deadline, sent: &AtomicBool) -> Result<i64> {
-        self.log_in(OP, deadline).await?;
-        let mut attempts = InFlightAttempts::new(None);
-        let mut avoid = Some(Vec::new());
-        let mut awaits_leader = false;
-        let mut may_keep_token = true;
-        loop {
-            if let Some(avoid) = avoid.take() {
-                attempts.make_room(true);
-                attempts.start(Attempt::of_single_renewal(avoid), |attempt| self.renew_on_stream(id, attempt, sent));
-            }
-            let silent_in_term = attempts.term().filter(|_| awaits_leader);
-            tokio::select! {
-                biased;
-                (attempt, result) = attempts.next_finished() => match result {
-                    Err(error)
-                        if error.kind() == ErrorKind::Unauthenticated
-                            && std::mem::take(&mut may_keep_token)
-                            && self.0.router.may_open_stream_elsewhere(&attempt, &error) =>
-                    {
-                        avoid = Some(Vec::new());
+    pub(crate) fn renew_lease<'a>(
+        &'a self,
+        id: i64,
+        deadline: Deadline,
+        sent: &'a AtomicBool,
+    ) -> BoxFuture<'a, Result<i64>> {
+        Box::pin(async move {
+            self.log_in(OP, deadline).await?;
+            let mut attempts = InFlightAttempts::new(None);
+            let mut avoid = Some(Vec::new());
+            let mut awaits_leader = false;
+            let mut may_keep_token = true;
+            loop {
+                if let Some(avoid) = avoid.take() {
+                    attempts.make_room(true);
+                    attempts
+                        .start(Attempt::of_single_renewal(avoid), |attempt| self.renew_on_stream(id, attempt, sent));
+                }
+                let silent_in_term = attempts.term().filter(|_| awaits_leader);
+                tokio::select! {
+                    biased;
+                    (attempt, result) = attempts.next_finished() => match result {
+                        Err(error)
+                            if error.kind() == ErrorKind::Unauthenticated
+                                && std::mem::take(&mut may_keep_token)
+                                && self.0.router.may_open_stream_elsewhere(&attempt, &error) =>
+                        {
+                            avoid = Some(Vec::new());
+                        }
+                        Err(error) if error.is_retryable() && !attempts.is_empty() => {
+                            tracing::debug!(%error, "a copy of a renewal failed");
+                        }
+                        result => return result,
+                    },
+                    in_old_term = self.wait_for_leader_after(silent_in_term) => (avoid, awaits_leader) = (Some(in_old_term), false),
+                    () = sleep(SILENCE_TIMEOUT + self.slowness()) => {
+                        attempts.ask_for_term();
+                        avoid = (!attempts.is_full()).then(|| attempts.endpoints());
+                        awaits_leader = true;
                     }
-                    Err(error) if error.is_retryable() && !attempts.is_empty() => {
-                        tracing::debug!(%error, "a copy of a renewal failed");
-                    }
-                    result => return result,
-                },
-                in_old_term = self.wait_for_leader_after(silent_in_term) => (avoid, awaits_leader) = (Some(in_old_term), false),
-                () = sleep(SILENCE_TIMEOUT + self.slowness()) => {
-                    attempts.ask_for_term();
-                    avoid = (!attempts.is_full()).then(|| attempts.endpoints());
-                    awaits_leader = true;
                 }
             }
-        }
+        })
     }
 
     async fn renew_on_stream(&self, id: i64, attempt: Arc<Attempt>, sent: &AtomicBool) -> Result<i64> {
