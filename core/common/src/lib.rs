@@ -7,6 +7,7 @@
 //! - [`error`]: the one error type; [`escape`] and [`secrets`]: what may appear in a message, and how
 //! - [`time`]: deadlines, the clock of leases, and backoff; [`duration`]: durations as text
 //! - [`blocking`]: file I/O and name lookups on threads of their own; [`encoding`]: the text of a file
+//! - [`turns`]: keeps long computations from delaying renewals
 //! - [`event_stream`], [`pending_read`], [`staleness`]: the parts of a watch, whether of keys or of a file
 //! - [`process`], [`host`]: how this program appears in locks and reports
 //! - `examples/`: the examples of the documentation. They use the core's paths, so they are doctests of the core
@@ -30,3 +31,4 @@ pub mod sync;
 // Reads CLOCK_BOOTTIME, which takes a call into libc.
 #[allow(unsafe_code)]
 pub mod time;
+pub mod turns;

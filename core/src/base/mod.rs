@@ -16,5 +16,5 @@ pub(crate) mod tasks;
 
 pub(crate) use common::{
     blocking, duration, encoding, error, escape, event_stream, host, pending_read, process, secrets, staleness, sync,
-    time,
+    time, turns,
 };

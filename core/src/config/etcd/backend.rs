@@ -52,7 +52,7 @@ impl StoreBackend for EtcdSource {
     }
 
     fn load_uncached(&self) -> BoxFuture<'_, Result<Document>> {
-        self.load_or_use_cache(CacheUse::Never).boxed()
+        self.load_or_use_cache(CacheUse::Never)
     }
 
     fn had_values_recently(&self) -> BoxFuture<'_, Option<bool>> {
