@@ -7,8 +7,9 @@ use std::time::Duration;
 use tokio::time::sleep;
 
 use super::due_times::DueTimes;
+use crate::client::job_roster::JobRoster;
+use crate::client::job_roster::clock::now;
 use crate::lock::job::Run;
-use crate::lock::job::clock::{now, sleep_between};
 
 /// What the runs of one scheduler share.
 pub(super) struct Overruns {
@@ -25,13 +26,17 @@ impl Overruns {
     }
 
     /// Watches a run that has just started, until its lock is gone. The future does not keep the run alive.
-    pub(super) fn watch(self: Arc<Self>, run: &Arc<Run>) -> impl Future<Output = ()> + Send + 'static + use<> {
+    pub(super) fn watch(
+        self: Arc<Self>,
+        run: &Arc<Run>,
+        roster: Arc<JobRoster>,
+    ) -> impl Future<Output = ()> + Send + 'static + use<> {
         let (owner, run, started) = (run.owner().handle(), Arc::downgrade(run), now());
         async move {
             tokio::select! {
                 biased;
                 () = owner.gone() => {}
-                _ = async { tokio::join!(self.enforce_time_limit(run), self.warn_of_outlasting(started)) } => {}
+                _ = async { tokio::join!(self.enforce_time_limit(run), self.warn_of_outlasting(started, &roster)) } => {}
             }
             if now() < self.times.next_after(started) {
                 self.most_outlasted.store(0, Ordering::Relaxed);
@@ -48,12 +53,12 @@ impl Overruns {
     }
 
     /// Warns when the run has outlasted 1, 2, 4, … due times. A job that is always slow only warns when it gets slower.
-    async fn warn_of_outlasting(&self, started: u64) {
+    async fn warn_of_outlasting(&self, started: u64, roster: &JobRoster) {
         let mut due = started;
         for due_times in 1..u32::MAX {
             // A clock that is set far ahead counts as one due time.
             due = self.times.next_after(due.max(now()));
-            sleep_between(0, due).await;
+            roster.clock.sleep_between(0, due).await;
             if due_times.is_power_of_two() && self.most_outlasted.fetch_max(due_times, Ordering::Relaxed) < due_times {
                 let job = self.job.as_str();
                 tracing::warn!(

@@ -9,9 +9,9 @@ use super::Scheduler;
 use crate::base::error::{ErrorKind, Result};
 use crate::base::sync::locked;
 use crate::base::time::Backoff;
+use crate::client::job_roster::clock::now;
 use crate::coordination::lock_queue::Owner;
 use crate::lock::Lock;
-use crate::lock::job::clock::now;
 use crate::lock::job::hand_back::Claim;
 use crate::lock::job::record::{Period, Record};
 use crate::lock::job::schedule::OP;
@@ -72,7 +72,7 @@ impl Scheduler {
         locked(&self.plan).note_start(&record);
         self.log_start(&record);
         let run = Arc::new(Run::new(store.clone(), lock, record, revision, settle_on_drop.disarm()));
-        client.tasks().spawn(self.overruns.clone().watch(&run));
+        client.tasks().spawn(self.overruns.clone().watch(&run, client.job_roster().clone()));
         Ok(Some(run))
     }
 

@@ -11,8 +11,8 @@ use super::Scheduler;
 use crate::base::error::{Error, ErrorKind, Result};
 use crate::base::sync::locked;
 use crate::base::time::Backoff;
+use crate::client::job_roster::clock::now;
 use crate::lock::job::Run;
-use crate::lock::job::clock::{now, sleep_between};
 use crate::lock::job::record::{Period, Verdict};
 use crate::lock::job::schedule::OP;
 use crate::lock::job::store::{JobStore, StoredControl};
@@ -84,7 +84,7 @@ impl Scheduler {
         // Returns whether the time has come.
         let mut sleep_until = async |end| {
             tokio::select! {
-                () = sleep_between(time, end) => true,
+                () = store.client.job_roster().clock.sleep_between(time, end) => true,
                 () = until_other_than(seen_revision, revisions) => false,
             }
         };
