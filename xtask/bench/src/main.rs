@@ -8,7 +8,7 @@
 //! - [`scaling`]: operations whose time must not grow with the amount of data
 //! - [`rolling`]: what a burst of changes in a large service costs a client with a view
 //! - [`sizes`]: what large settings and services cost in Python and C++, beside a baseline
-//! - [`files`]: reading and changing TOML and JSON beside other Python packages, for `--files`
+//! - [`scripts`]: settings files and scheduled jobs beside other Python packages, for `--files` and `--jobs`
 //! - [`surfaces`]: the same operations through the C and Python interfaces, and through other Python packages
 //! - [`worker`], [`build`]: the processes that run these operations
 //! - [`go`]: the comparison with the Go package go-core/etcd, for `--go`
@@ -22,7 +22,6 @@ mod build;
 mod cpp;
 mod cpp_peer;
 mod failures;
-mod files;
 mod go;
 mod hand_over;
 mod measure;
@@ -32,6 +31,7 @@ mod report;
 mod rolling;
 mod rows;
 mod scaling;
+mod scripts;
 mod sizes;
 mod surfaces;
 mod table;
@@ -79,7 +79,10 @@ fn run(options: &Options) -> Result<()> {
         return runtime()?.block_on(cpp::run(&options.turns, peer, options.library.as_deref()));
     }
     if options.files_only {
-        return files::run(options.seconds);
+        return scripts::files(options.seconds);
+    }
+    if options.jobs_only {
+        return scripts::jobs(options.seconds);
     }
     let etcd = Etcd::locate()?;
     eprintln!("{}", cpp_peer::LEFT_OUT);

@@ -6,7 +6,7 @@ use anyhow::{Result, bail};
 
 use super::rows::{CPP_ROWS, ROWS};
 
-const SPEED_OPTIONS: [&str; 12] = [
+const SPEED_OPTIONS: [&str; 13] = [
     "seconds",
     "json",
     "core_only",
@@ -14,6 +14,7 @@ const SPEED_OPTIONS: [&str; 12] = [
     "rolling_only",
     "sizes_only",
     "files_only",
+    "jobs_only",
     "tables",
     "library",
     "go",
@@ -46,6 +47,9 @@ pub(crate) struct Options {
     /// Run only the measurements of settings files, beside Python's tomllib, json and tomlkit
     #[arg(long = "files", conflicts_with_all = ["json", "core_only", "surfaces_only", "rolling_only", "sizes_only", "go", "cpp_peer"])]
     pub(crate) files_only: bool,
+    /// Run only the measurements of many scheduled jobs in Python, beside APScheduler
+    #[arg(long = "jobs", conflicts_with_all = ["json", "core_only", "surfaces_only", "rolling_only", "sizes_only", "files_only", "go", "cpp_peer"])]
+    pub(crate) jobs_only: bool,
     /// With --surfaces: only these tables
     #[arg(long, value_delimiter = ',', requires = "surfaces_only", value_parser = ["get", "gets", "lock", "pick", "event", "snapshot"])]
     pub(crate) tables: Vec<String>,
