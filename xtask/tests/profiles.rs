@@ -27,7 +27,10 @@ fn each_command_builds_with_its_profile() {
 }
 
 #[test]
-fn the_profile_release_has_the_defaults_of_cargo() {
+fn the_profile_release_only_sets_codegen_units() {
     let manifest = fs::read_to_string(workspace().join("Cargo.toml")).expect("it is committed");
-    assert!(!manifest.contains("[profile.release"), "each user pays for these settings: put them into `dist`");
+    let tables = manifest.split("\n[").filter(|table| table.starts_with("profile.release"));
+    let settings = tables.flat_map(|table| table.lines().skip(1).take_while(|line| !line.is_empty()));
+    let others: Vec<_> = settings.filter(|setting| !setting.contains("codegen-units")).collect();
+    assert!(others.is_empty(), "each user pays for {others:?}: put them into `dist`");
 }
