@@ -12,10 +12,9 @@ from collections import defaultdict, deque
 from collections.abc import Callable, Generator, Iterable, Iterator, Mapping
 from collections.abc import Set as AbstractSet
 from contextlib import suppress
-from pathlib import PurePath
 from typing import Any, Final, NamedTuple
 
-from gocore_etcd._internal.config.convert.declared import Field, fields, has_fields, once_per_class, parts_of
+from gocore_etcd._internal.config.convert.declared import Field, fields, has_fields, is_path, once_per_class, parts_of
 from gocore_etcd._internal.config.convert.notation import NOTATIONS
 from gocore_etcd._internal.config.convert.raw_value import MISSING, SCALARS
 from gocore_etcd._native import Document
@@ -24,8 +23,7 @@ COLLECTIONS: Final = (list, tuple, set, frozenset, deque)
 """The types that become a list in a document."""
 
 
-@dataclasses.dataclass(frozen=True, slots=True)
-class Layout:
+class Layout(NamedTuple):
     """What a walk over settings must know of the type of a value."""
 
     entries_of: Callable[[Any], dict[Any, Any]]
@@ -160,7 +158,7 @@ def _is_plain_type(cls: type) -> bool | None:
     """Return what :func:`_is_plain` does for each value of a type; None if it depends on the value."""
     if issubclass(cls, (Mapping, AbstractSet, *COLLECTIONS)):
         return None
-    if issubclass(cls, (*SCALARS, *NOTATIONS, PurePath)) or has_fields(cls):
+    if issubclass(cls, (*SCALARS, *NOTATIONS)) or is_path(cls) or has_fields(cls):
         return True
     if issubclass(cls, enum.Enum):
         return all(type(member.value) in SCALARS for member in cls) or None

@@ -25,40 +25,49 @@ def once_per_class(inspect: Callable[[Any], R]) -> Callable[[Any], R]:
     return functools.lru_cache(maxsize=1024)(inspect)
 
 
-@dataclasses.dataclass(frozen=True, slots=True, eq=False)
 class Field:
     """A field that the constructor of its class takes."""
 
-    name: str
-    key: str
-    """The name under which it is written."""
-    annotation: Any
-    default: Any = MISSING
-    factory: Callable[..., Any] | None = None
-    alias_paths: tuple[tuple[Any, ...], ...] = ()
-    """Where pydantic looks for it, in this order, besides its name."""
-    description: str = ""
-    is_secret: bool = False
-    is_excluded: bool = False
-    """Whether pydantic does not write it, always or for some values."""
-    factory_takes_values: bool = False
-    has_validator: bool = False
-    """Whether it has a validator method, or its model has one that sees the input."""
-    has_serializer: bool = False
-    is_resolved: bool = True
-    """False if its annotation names a type that is imported only for type checkers."""
-
-    @property
-    def is_required(self) -> bool:
-        """Whether it has no default."""
-        return self.default is MISSING and self.factory is None
-
-    @property
-    def names(self) -> list[str]:
+    def __init__(
+        self,
+        name: str,
+        key: str,
+        annotation: Any,
+        default: Any = MISSING,
+        factory: Callable[..., Any] | None = None,
+        *,
+        alias_paths: tuple[tuple[Any, ...], ...] = (),
+        description: str = "",
+        is_secret: bool = False,
+        is_excluded: bool = False,
+        factory_takes_values: bool = False,
+        has_validator: bool = False,
+        has_serializer: bool = False,
+        is_resolved: bool = True,
+    ) -> None:
+        self.name = name
+        self.key = key
+        """The name under which it is written."""
+        self.annotation = annotation
+        self.default = default
+        self.factory = factory
+        self.alias_paths = alias_paths
+        """Where pydantic looks for it, in this order, besides its name."""
+        self.description = description
+        self.is_secret = is_secret
+        self.is_excluded = is_excluded
+        """Whether pydantic does not write it, always or for some values."""
+        self.factory_takes_values = factory_takes_values
+        self.has_validator = has_validator
+        """Whether it has a validator method, or its model has one that sees the input."""
+        self.has_serializer = has_serializer
+        self.is_resolved = is_resolved
+        """False if its annotation names a type that is imported only for type checkers."""
+        self.is_required = default is MISSING and factory is None
+        self.names = [name]
         """The names under which it is read, the preferred one first."""
-        if not self.alias_paths:
-            return [self.name]
-        return list(dict.fromkeys([*(path[0] for path in self.alias_paths if len(path) == 1), self.name]))
+        if alias_paths:
+            self.names = list(dict.fromkeys([*(path[0] for path in alias_paths if len(path) == 1), name]))
 
     @property
     def is_computed(self) -> bool:
@@ -120,9 +129,11 @@ def _dataclass_field(cls: Any, field: dataclasses.Field[Any]) -> Field:
     annotation, is_resolved = (field.type, True) if isinstance(field.type, type) else _resolved_annotation(cls, field)
     if info := getattr(cls, "__pydantic_fields__", {}).get(field.name):
         described = _pydantic_field(cls, field.name, info)
-        return dataclasses.replace(
-            described, key=field.name, annotation=annotation, is_excluded=False, is_resolved=is_resolved
-        )
+        described.key = field.name
+        described.annotation = annotation
+        described.is_excluded = False
+        described.is_resolved = is_resolved
+        return described
     return Field(
         field.name,
         field.name,
@@ -212,6 +223,11 @@ def is_map(kind: Any) -> bool:
     """Return whether a type is a dict or another mapping."""
     base = typing.get_origin(kind) or kind
     return isinstance(base, type) and issubclass(base, Mapping)
+
+
+def is_path(kind: Any) -> bool:
+    """Return whether a type is one of ``pathlib``. That is slow to import, and a program with such a type has it."""
+    return isinstance(kind, type) and issubclass(kind, getattr(sys.modules.get("pathlib"), "PurePath", ()))
 
 
 def entry_kinds(kinds: Iterable[Any]) -> Kinds:

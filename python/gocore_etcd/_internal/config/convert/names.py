@@ -7,7 +7,6 @@ service type determine where the name ends.
 
 from __future__ import annotations
 
-import dataclasses
 import enum
 import functools
 import itertools
@@ -17,8 +16,7 @@ import typing
 from collections.abc import Sequence
 from collections.abc import Set as AbstractSet
 from decimal import Decimal
-from pathlib import PurePath
-from typing import TYPE_CHECKING, Any, Final, Literal
+from typing import TYPE_CHECKING, Any, Final, Literal, NamedTuple
 
 from gocore_etcd._internal.config.convert.declared import (
     Field,
@@ -26,6 +24,7 @@ from gocore_etcd._internal.config.convert.declared import (
     entry_kinds,
     fields,
     is_map,
+    is_path,
     once_per_class,
     unwrap_types,
 )
@@ -37,7 +36,7 @@ from gocore_etcd._internal.process.log import emit
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator
 
-_NON_MAP_TYPES: Final = (str, bytes, int, float, list, tuple, set, frozenset, enum.Enum, PurePath, types.NoneType)
+_NON_MAP_TYPES: Final = (str, bytes, int, float, list, tuple, set, frozenset, enum.Enum, types.NoneType)
 
 
 def match_fields(cls: Any, value: Any) -> Any:
@@ -236,8 +235,7 @@ def _use_aliases(aliases: list[tuple[Field, KeyPath]], entries: dict[str, Any]) 
                 parent.setdefault(path[-1], value)
 
 
-@dataclasses.dataclass(frozen=True, slots=True)
-class FieldNames:
+class FieldNames(NamedTuple):
     """The field names of a dataclass or model, used to recognize the maps that represent one."""
 
     names: frozenset[str]
@@ -312,6 +310,7 @@ def _fields(classes: tuple[Any, ...]) -> tuple[dict[str, Kinds], dict[str, str]]
 
 def _can_be_map(kinds: Iterable[Any]) -> bool:
     bases = [typing.get_origin(kind) or kind for kind in unwrap_types(kinds)]
-    return any(
-        base is not Literal and not (isinstance(base, type) and issubclass(base, _NON_MAP_TYPES)) for base in bases
+    return not all(
+        base is Literal or (isinstance(base, type) and issubclass(base, _NON_MAP_TYPES)) or is_path(base)
+        for base in bases
     )

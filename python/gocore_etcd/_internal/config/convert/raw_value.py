@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import copy
-from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any, Final, TypeAlias
 
 from gocore_etcd._native import config_normalize_name
@@ -21,28 +20,34 @@ SCALARS: Final[frozenset[type]] = frozenset({str, int, float, bool, type(None)})
 """The types of most values. A walk tests for them before it calls itself, which would take most of its time."""
 
 
-# Not frozen, which would double the time to make one.
-@dataclass(slots=True, repr=False)
+# These three are no named tuples, because a tuple among the values counts as a list.
 class RawScalar:
     """A null, boolean or number that was written without quotes. A string field gets its source text."""
 
-    value: Any
-    text: str
+    __slots__ = ("text", "value")
+
+    def __init__(self, value: Any, text: str) -> None:
+        self.value = value
+        self.text = text
 
 
-@dataclass(frozen=True, slots=True, repr=False)
 class Variable:
     """The text of an environment variable or a flag, and the list or dict that it stands for, or else the text."""
 
-    text: str
-    parsed: Any
+    __slots__ = ("parsed", "text")
+
+    def __init__(self, text: str, parsed: Any) -> None:
+        self.text = text
+        self.parsed = parsed
 
 
-@dataclass(frozen=True, slots=True, repr=False)
 class Given:
     """An object that the program has given to its class, and that no document can hold."""
 
-    value: Any
+    __slots__ = ("value",)
+
+    def __init__(self, value: Any) -> None:
+        self.value = value
 
 
 class RawMap(dict[str, Any]):

@@ -17,10 +17,9 @@ import types
 import typing
 from collections.abc import Callable, Iterator
 from contextlib import suppress
-from pathlib import PurePath
 from typing import Any, Final, Literal, Optional, TypeAlias, Union
 
-from gocore_etcd._internal.config.convert.declared import Field, fields, once_per_class, wrapped_type
+from gocore_etcd._internal.config.convert.declared import Field, fields, is_path, once_per_class, wrapped_type
 from gocore_etcd._internal.config.convert.error_paths import PathError, join_path, set_model_path, set_settings_class
 from gocore_etcd._internal.config.convert.names import FieldNames, join_dotted_keys
 from gocore_etcd._internal.config.convert.notation import NOTATIONS, parse_value
@@ -101,14 +100,14 @@ class TypeMismatchError(PathError):
         super().__init__(path, f"expected {wanted}, found {found}{hint}")
 
 
-@dataclasses.dataclass(frozen=True, slots=True)
 class Annotation:
     """The type of a field, and the path of the field."""
 
-    kind: Any
-    path: str
-    named_readers: dict[Any, Reader] = dataclasses.field(default_factory=dict)
-    """The readers of the dataclasses and aliases found so far, which may contain themselves."""
+    def __init__(self, kind: Any, path: str, named_readers: dict[Any, Reader] | None = None) -> None:
+        self.kind = kind
+        self.path = path
+        self.named_readers = {} if named_readers is None else named_readers
+        """The readers of the dataclasses and aliases found so far, which may contain themselves."""
 
     def reader(self) -> Reader:
         """Return the function that converts values to this type.
@@ -122,9 +121,10 @@ class Annotation:
         make = _READERS.get(self.origin)
         if make is not None:
             return make(self)
-        for base, make in _READERS_BY_BASE.items():
-            if isinstance(self.origin, type) and issubclass(self.origin, base):
-                return make(self)
+        if isinstance(self.origin, enum.EnumType):
+            return _enum(self)
+        if is_path(self.origin):
+            return _path(self)
         if dataclasses.is_dataclass(self.kind):
             return self.named_readers.get(self.origin) or _dataclass(self)
         if hasattr(self.kind, "model_validate"):
@@ -432,5 +432,3 @@ _READERS: Final[dict[Any, Callable[[Annotation], Reader]]] = {
     **dict.fromkeys([collections.abc.Sequence, collections.abc.Collection, collections.abc.Set], _list),
     **dict.fromkeys([dict, collections.abc.Mapping, collections.abc.MutableMapping], _dict),
 }
-
-_READERS_BY_BASE: Final[dict[type, Callable[[Annotation], Reader]]] = {enum.Enum: _enum, PurePath: _path}

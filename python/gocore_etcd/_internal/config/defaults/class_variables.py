@@ -4,8 +4,7 @@ from __future__ import annotations
 
 import os
 from contextlib import suppress
-from dataclasses import dataclass, field
-from typing import TYPE_CHECKING, Any, Final
+from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from gocore_etcd._internal.config.convert.declared import fields
 from gocore_etcd._internal.config.convert.derived import Values
@@ -25,15 +24,14 @@ _DEFAULT: Final = object()
 """Stands for a value that stays a default. It still hides those of the class's lower sources."""
 
 
-@dataclass(frozen=True, slots=True)
-class ClassVariables:
+class ClassVariables(NamedTuple):
     """The values of the classes' own sources, by their keys."""
 
-    values: Values = field(default_factory=dict)
+    values: Values
     """All of them."""
-    variables: Values = field(default_factory=dict)
+    variables: Values
     """Those that are from no settings file, and not left to an overlay."""
-    overriding: Values = field(default_factory=dict)
+    overriding: Values
     """The ``variables`` that ``class_environment`` puts above the stored values."""
 
 

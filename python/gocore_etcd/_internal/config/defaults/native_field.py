@@ -5,9 +5,8 @@ from __future__ import annotations
 import typing
 from collections.abc import Iterator, Sequence
 from collections.abc import Set as AbstractSet
-from dataclasses import dataclass
 from datetime import timedelta
-from typing import Any, Literal
+from typing import Any, Literal, NamedTuple
 
 from gocore_etcd._internal.config.convert.declared import (
     Field,
@@ -22,8 +21,7 @@ from gocore_etcd._internal.config.convert.raw_value import MISSING, KeyPath
 from gocore_etcd._native import Document
 
 
-@dataclass(frozen=True, slots=True)
-class NativeField:
+class NativeField(NamedTuple):
     """The core's ``Field``."""
 
     path: KeyPath
