@@ -2,9 +2,13 @@
 
 import collections
 import dataclasses
+import ipaddress
+import itertools
 import json
 import ssl
+import subprocess
 import sys
+import uuid
 from typing import Annotated, Any, Literal
 
 import pytest
@@ -179,6 +183,69 @@ def test_a_second_read_inspects_no_types(manager_of, make):
     manager.read()
     calls = calls_of(manager.read)
     assert (calls["get_origin"], calls["get_args"], calls["_read_settings"]) == (0, 0, 1)
+
+
+def test_the_manager_of_a_file_imports_no_slow_module_that_it_does_not_need(config_dir):
+    program = f"""
+import dataclasses, logging, sys
+known = set(sys.modules)
+from gocore_etcd import config
+config.Manager("app", dataclasses.make_dataclass("Settings", [("port", int, 1)]), path={str(config_dir.path)!r}).read()
+print(*set(sys.modules) - known)
+"""
+    config_dir.write("port: 2")
+    imported = subprocess.run([sys.executable, "-c", program], capture_output=True, text=True, check=True).stdout
+    assert {"json", "pathlib"}.isdisjoint(imported.split())
+
+
+@pytest.mark.parametrize(
+    ("kind", "text"),
+    [
+        (pydantic.SecretStr, "hush"),
+        (pydantic.SecretStr | None, "hush"),
+        (uuid.UUID, str(uuid.UUID(int=1))),
+        (ipaddress.IPv4Address, "10.0.0.1"),
+        (pydantic.AmqpDsn, "amqp://broker.test/shop"),
+    ],
+)
+def test_a_read_writes_a_model_once_also_if_it_has_a_secret_or_an_address(manager_of, kind, text):
+    manager = manager_of(model({"value": (kind, ...)}), {"value": text})
+    assert calls_of(manager.read)["model_dump"] == 1
+
+
+def test_a_secret_that_its_serializer_refuses_is_left_to_the_class(manager_of, config_dir):
+    class Settings(pydantic.BaseModel):
+        port: int = 1
+        token: pydantic.SecretStr = pydantic.SecretStr("hush")
+
+        @pydantic.field_serializer("token")
+        def refuse(self, _):
+            raise ValueError
+
+    with pytest.raises(MalformedError, match="token: a configuration cannot hold SecretStr"):
+        manager_of(Settings, {"token": "other"}).read()
+
+
+@pytest.mark.parametrize("make", [model, dataclass])
+def test_a_new_manager_writes_no_section_that_its_class_has_made(manager_of, make):
+    def conversions(count):
+        field = pydantic.Field if make is model else dataclasses.field
+        sections = {name: make({"size": (int, 0)}) for name in numbered(count, 0)}
+        cls = make({name: (each, field(default_factory=each)) for name, each in sections.items()})
+        return calls_of(lambda: manager_of(cls))["nested"]
+
+    assert conversions(8) == conversions(2)
+
+
+def test_a_default_that_differs_each_time_stays_although_its_class_does_not_compare_it(manager_of):
+    numbers = itertools.count()
+
+    @dataclasses.dataclass
+    class Node:
+        number: int = dataclasses.field(default=0, compare=False)
+
+    manager = manager_of(dataclass({"node": (Node, dataclasses.field(default_factory=lambda: Node(next(numbers))))}))
+    assert manager.read().node.number == manager.read().node.number
 
 
 @pytest.mark.parametrize(("variable", "warnings"), [("7", 0), ("8", 100)])

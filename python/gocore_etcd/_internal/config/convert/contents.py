@@ -35,6 +35,8 @@ class Layout(NamedTuple):
     """The fields that hold an object by their type, whatever their value is."""
     unwritten: frozenset[str]
     """``objects`` and the excluded fields."""
+    strings: dict[str, list[type]]
+    """The fields of a model that declare types such as ``SecretStr``, with these. It writes them as strings."""
     is_model: bool
     is_dataclass: bool
 
@@ -47,17 +49,42 @@ def layout_of(cls: type) -> Layout:
     objects = frozenset(name for name, field in by_name.items() if _has_object_type(cls, field, is_model=is_model))
     unwritten = objects | {name for name, field in by_name.items() if field.is_excluded}
     names = [field.name for field in dataclasses.fields(cls)] if dataclasses.is_dataclass(cls) else list(by_name)
-    return Layout(
-        _entries_reader(cls, names), by_name, names, objects, unwritten, is_model, dataclasses.is_dataclass(cls)
-    )
+    strings = _declared_strings(cls) if is_model and getattr(cls, "__pydantic_complete__", False) else {}
+    is_dataclass = dataclasses.is_dataclass(cls)
+    return Layout(_entries_reader(cls, names), by_name, names, objects, unwritten, strings, is_model, is_dataclass)
 
 
 def _has_object_type(cls: type, field: Field, *, is_model: bool) -> bool:
-    from gocore_etcd._internal.config.convert.typed import can_read  # noqa: PLC0415 - it imports this module
-
+    if isinstance(field.annotation, type) and field.annotation in SCALARS:
+        return False
     parts = [typing.get_origin(part) or part for part in parts_of(field.annotation)]
     # pydantic makes an iterator of these, which writing would use up.
-    return Iterable in parts or Generator in parts or not (is_model or can_read(cls, field))
+    if Iterable in parts or Generator in parts:
+        return True
+    if is_model:
+        return False
+    from gocore_etcd._internal.config.convert.typed import can_read  # noqa: PLC0415 - it imports this module
+
+    return not can_read(cls, field)
+
+
+def _declared_strings(model: Any) -> dict[str, list[type]]:
+    """Return :attr:`Layout.strings`. Only a trial shows whether a serializer of the program takes a value."""
+    found = {}
+    for field in () if model.__pydantic_decorators__.model_serializers else fields(model):
+        declared = field.declared
+        kinds = list(filter(_is_string_type, declared.kinds))
+        if kinds and not field.has_serializer and not declared.has_function:
+            found[field.name] = kinds
+    return found
+
+
+def _is_string_type(kind: Any) -> bool:
+    """Return whether pydantic writes each value of a type as a string. A program's subclass may hold anything."""
+    return isinstance(kind, type) and (
+        kind.__module__ in {"pydantic.networks", "ipaddress", "uuid"}
+        or (kind.__module__, kind.__name__) == ("pydantic.types", "SecretStr")
+    )
 
 
 def _entries_reader(cls: type, names: list[str]) -> Callable[[Any], dict[Any, Any]]:
@@ -110,7 +137,7 @@ def survey(settings: Any) -> Survey:
 
 
 def _contents(cls: type, values: list[Any]) -> Iterable[Iterable[Any]]:
-    """Return what is in each of some values of a type, without the fields that hold objects by their type."""
+    """Return what is in each of some values of a type, without the layout's ``objects`` and ``strings``."""
     if issubclass(cls, COLLECTIONS):
         return values
     if issubclass(cls, Mapping):
@@ -120,7 +147,11 @@ def _contents(cls: type, values: list[Any]) -> Iterable[Iterable[Any]]:
     layout = layout_of(cls)
     if layout.is_model and not (layout.is_dataclass or layout.objects):
         extras = filter(None, map(operator.attrgetter("__pydantic_extra__"), values))
-        return map(dict.values, itertools.chain(map(vars, values), extras))
+        entries = itertools.chain(map(vars, values), extras)
+        if strings := layout.strings:
+            named = itertools.chain.from_iterable(map(dict.items, entries))
+            return [[value for name, value in named if type(value) not in strings.get(name, ())]]
+        return map(dict.values, entries)
     names = [name for name in layout.names if name not in layout.objects]
     return [map(getattr, values, itertools.repeat(name), itertools.repeat(None)) for name in names]
 
@@ -130,7 +161,8 @@ def holds_object(owner: Any, field: Field) -> bool:
     layout = layout_of(type(owner))
     if field.name in layout.objects:
         return True
-    if _is_plain(getattr(owner, field.name, None)):
+    value = getattr(owner, field.name, None)
+    if type(value) in layout.strings.get(field.name, ()) or _is_plain(value):
         return False
     try:
         return not layout.is_model or owner.model_dump(include={field.name}, mode="json", warnings=False) is MISSING
@@ -163,6 +195,34 @@ def _is_plain_type(cls: type) -> bool | None:
     if issubclass(cls, enum.Enum):
         return all(type(member.value) in SCALARS for member in cls) or None
     return None if issubclass(cls, os.PathLike) or hasattr(cls, "model_dump") else False
+
+
+def are_same(one: Any, other: Any) -> bool:
+    """Return True only if two values are certainly written the same, which is far faster than writing them.
+
+    ``==`` does not tell: ``1`` equals ``True``, and a dataclass may leave a field out of the comparison.
+    """
+    kind = type(one)
+    if one is other or kind is not type(other):
+        return one is other
+    if kind is dict or (has_fields(kind) and _differ_only_in_written_fields(one, other)):
+        one, other = entries_of(one), entries_of(other)
+        return list(one) == list(other) and all(map(are_same, one.values(), other.values()))
+    if kind is list:
+        return len(one) == len(other) and all(map(are_same, one, other))
+    return kind in {str, int} and bool(one == other)
+
+
+def _differ_only_in_written_fields(one: Any, other: Any) -> bool:
+    """Return whether the written fields of two sections of one class are all that needs to be compared."""
+    layout = layout_of(type(one))
+    # Any other field may refer to the section itself.
+    if layout.unwritten or len(layout.names) != len(layout.fields):
+        return False
+    # A serializer may look at these.
+    return not hasattr(type(one), "model_fields") or (
+        one.model_fields_set == other.model_fields_set and not (one.__pydantic_private__ or other.__pydantic_private__)
+    )
 
 
 def plain(value: Any) -> Any:

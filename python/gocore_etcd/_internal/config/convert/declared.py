@@ -8,9 +8,9 @@ import functools
 import sys
 import types
 import typing
-from collections.abc import Callable, Iterable, Iterator, Mapping
+from collections.abc import Callable, Container, Iterable, Iterator, Mapping
 from contextlib import suppress
-from typing import Annotated, Any, Final, TypeAlias, TypeVar, Union
+from typing import Annotated, Any, Final, NamedTuple, TypeAlias, TypeVar, Union
 
 from gocore_etcd._internal.config.convert.raw_value import MISSING
 
@@ -23,6 +23,19 @@ Kinds: TypeAlias = list[Any]
 def once_per_class(inspect: Callable[[Any], R]) -> Callable[[Any], R]:
     """Remember what a function returns for each class."""
     return functools.lru_cache(maxsize=1024)(inspect)
+
+
+class DeclaredType(NamedTuple):
+    """What an annotation stands for."""
+
+    kinds: Kinds
+    """See :func:`unwrap_types`."""
+    sections: Kinds
+    """The dataclasses and models among ``kinds``."""
+    has_function: bool
+    """Whether it has a validator or a serializer in ``Annotated``, at any depth."""
+    is_json: bool
+    """Whether it has pydantic's ``Json``."""
 
 
 class Field:
@@ -68,6 +81,15 @@ class Field:
         """The names under which it is read, the preferred one first."""
         if alias_paths:
             self.names = list(dict.fromkeys([*(path[0] for path in alias_paths if len(path) == 1), name]))
+        self._declared: DeclaredType | None = None
+
+    @property
+    def declared(self) -> DeclaredType:
+        """What its annotation stands for. It is inspected late, because that may need its class's fields."""
+        if self._declared is None:
+            inspect = _inspect_class if isinstance(self.annotation, type) else _inspect_annotation
+            self._declared = inspect(self.annotation)
+        return self._declared
 
     @property
     def is_computed(self) -> bool:
@@ -82,10 +104,26 @@ class Field:
 
     def new_default(self) -> Any:
         """Return its default as it is declared; MISSING if there is none, or if it needs other values."""
+        if self.factory is None or self.factory_takes_values:
+            return self.default
         # The class reports the error of a factory, unless a source sets the field.
         with suppress(Exception):
-            return self.default if self.factory is None or self.factory_takes_values else self.factory()
+            return self.factory()
         return MISSING
+
+
+def _inspect_annotation(annotation: Any) -> DeclaredType:
+    kinds = unwrap_types([annotation])
+    parts = parts_of(annotation)
+    return DeclaredType(
+        kinds,
+        sections=[kind for kind in kinds if is_section(typing.get_origin(kind) or kind)],
+        has_function=any(hasattr(part, "func") for part in parts),
+        is_json=any(type(part).__name__ == "Json" for part in parts),
+    )
+
+
+_inspect_class: Final = once_per_class(_inspect_annotation)
 
 
 def has_fields(cls: Any) -> bool:
@@ -114,7 +152,7 @@ def _fields(cls: Any) -> tuple[Field, ...]:
     if hasattr(cls, "model_fields"):
         if not cls.__pydantic_complete__:
             cls.model_rebuild(raise_errors=False)
-        return tuple(_pydantic_field(cls, name, info) for name, info in cls.model_fields.items())
+        return tuple(_pydantic_fields(cls, cls.model_fields))
     if not (dataclasses.is_dataclass(cls) or hasattr(cls, "__required_keys__") or hasattr(cls, "_fields")):
         return ()
     if dataclasses.is_dataclass(cls):
@@ -128,7 +166,7 @@ def _fields(cls: Any) -> tuple[Field, ...]:
 def _dataclass_field(cls: Any, field: dataclasses.Field[Any]) -> Field:
     annotation, is_resolved = (field.type, True) if isinstance(field.type, type) else _resolved_annotation(cls, field)
     if info := getattr(cls, "__pydantic_fields__", {}).get(field.name):
-        described = _pydantic_field(cls, field.name, info)
+        (described,) = _pydantic_fields(cls, {field.name: info})
         described.key = field.name
         described.annotation = annotation
         described.is_excluded = False
@@ -150,37 +188,55 @@ def _resolved_annotation(cls: Any, field: dataclasses.Field[Any]) -> tuple[Any, 
     """Return the type of a field and True; Any and False if it names something that is not imported."""
     bases = reversed(cls.__mro__)
     owner = next(base for base in bases if getattr(base, "__dataclass_fields__", {}).get(field.name) is field)
-    alone = type("Alone", (), {"__annotations__": {field.name: field.type}})
     module = getattr(sys.modules.get(owner.__module__), "__dict__", {})
+    if isinstance(name := field.type, str):
+        # Most are the name of a class, which need not be compiled.
+        named = next((scope[name] for scope in (module, vars(owner), vars(builtins)) if name in scope), None)
+        if isinstance(named, type):
+            return named, True
+    alone = type("Alone", (), {"__annotations__": {field.name: field.type}})
     try:
         return typing.get_type_hints(alone, dict(vars(owner)), module)[field.name], True
     except (NameError, AttributeError):
         return Any, False
 
 
-def _pydantic_field(cls: Any, name: str, info: Any) -> Field:
+def _pydantic_fields(cls: Any, infos: dict[str, Any]) -> Iterator[Field]:
     decorators = cls.__pydantic_decorators__
 
-    def applies(*methods: Any) -> bool:
-        return any({name, "*"} & set(each.info.fields) for each in methods)
+    def fields_of(*methods: Any) -> Container[str]:
+        names = {name for each in methods for name in each.info.fields}
+        return infos if "*" in names else names
 
+    validated = fields_of(*decorators.field_validators.values(), *decorators.validators.values())
+    serialized = fields_of(*decorators.field_serializers.values())
+    sees_input = any(each.info.mode != "after" for each in decorators.model_validators.values())
+    for name, info in infos.items():
+        annotation = info.annotation
+        has_serializer = name in serialized
+        if info.metadata:
+            annotation = Annotated[annotation, *info.metadata]
+            metadata = {type(each).__name__ for each in info.metadata}
+            has_serializer |= not metadata.isdisjoint({"PlainSerializer", "WrapSerializer"})
+        yield Field(
+            name,
+            info.serialization_alias or info.alias or name,
+            annotation,
+            MISSING if info.is_required() or info.default_factory else info.default,
+            info.default_factory,
+            alias_paths=_alias_paths(info) if info.validation_alias or info.alias else (),
+            description=info.description or "",
+            is_secret=not info.repr,
+            is_excluded=bool(info.exclude or getattr(info, "exclude_if", None)),
+            factory_takes_values=bool(getattr(info, "default_factory_takes_validated_data", False)),
+            has_validator=sees_input or name in validated,
+            has_serializer=has_serializer,
+        )
+
+
+def _alias_paths(info: Any) -> tuple[tuple[Any, ...], ...]:
     aliases = [*getattr(info.validation_alias, "choices", [info.validation_alias]), info.alias]
-    return Field(
-        name,
-        info.serialization_alias or info.alias or name,
-        Annotated[info.annotation, *info.metadata] if info.metadata else info.annotation,
-        MISSING if info.is_required() or info.default_factory else info.default,
-        info.default_factory,
-        alias_paths=tuple(tuple(getattr(alias, "path", [alias])) for alias in aliases if alias),
-        description=info.description or "",
-        is_secret=not info.repr,
-        is_excluded=bool(info.exclude or getattr(info, "exclude_if", None)),
-        factory_takes_values=bool(getattr(info, "default_factory_takes_validated_data", False)),
-        has_validator=applies(*decorators.field_validators.values(), *decorators.validators.values())
-        or any(each.info.mode != "after" for each in decorators.model_validators.values()),
-        has_serializer=applies(*decorators.field_serializers.values())
-        or any(type(each).__name__ in {"PlainSerializer", "WrapSerializer"} for each in info.metadata),
-    )
+    return tuple(tuple(getattr(alias, "path", [alias])) for alias in aliases if alias)
 
 
 def wrapped_type(kind: Any) -> Any:
@@ -201,22 +257,20 @@ def wrapped_type(kind: Any) -> Any:
     return inner
 
 
-def unwrap_types(kinds: Iterable[Any]) -> Iterator[Any]:
-    """Yield the underlying types, unwrapping unions, root models, and what :func:`wrapped_type` does."""
+def unwrap_types(kinds: Iterable[Any]) -> Kinds:
+    """Return the underlying types, unwrapping unions, root models, and what :func:`wrapped_type` does."""
+    found: Kinds = []
     for kind in kinds:
-        if (inner := wrapped_type(kind)) is not None:
-            yield from unwrap_types([inner])
-        elif not isinstance(kind, type) and typing.get_origin(kind) in {Union, types.UnionType}:
-            yield from unwrap_types(typing.get_args(kind))
-        elif has_fields(kind) and not is_section(kind):
-            yield from unwrap_types([fields(kind)[0].annotation])
+        if isinstance(kind, type):
+            is_root_model = _has_fields(kind) and not is_section(kind)
+            found += fields(kind)[0].declared.kinds if is_root_model else [kind]
+        elif (inner := wrapped_type(kind)) is not None:
+            found += unwrap_types([inner])
+        elif typing.get_origin(kind) in {Union, types.UnionType}:
+            found += unwrap_types(typing.get_args(kind))
         else:
-            yield kind
-
-
-def sections(annotation: Any) -> Kinds:
-    """Return the dataclasses and models that a value of a type may be."""
-    return [kind for kind in unwrap_types([annotation]) if is_section(typing.get_origin(kind) or kind)]
+            found.append(kind)
+    return found
 
 
 def is_map(kind: Any) -> bool:
@@ -235,21 +289,29 @@ def entry_kinds(kinds: Iterable[Any]) -> Kinds:
     return [kind for each in unwrap_types(kinds) if is_map(each) for kind in typing.get_args(each)[1:]]
 
 
-def parts_of(annotation: Any) -> Iterator[Any]:
-    """Yield a type and its arguments at any depth, also the metadata of ``Annotated``."""
-    yield annotation
+def parts_of(annotation: Any) -> list[Any]:
+    """Return a type and its arguments at any depth, also the metadata of ``Annotated``."""
+    parts = [annotation]
     for argument in () if isinstance(annotation, type) else typing.get_args(annotation):
-        yield from parts_of(argument)
+        parts += parts_of(argument)
+    return parts
 
 
-def reachable_fields(annotation: Any, seen: set[Any]) -> Iterator[Field]:
-    """Yield the fields of all classes in a type, and of those that they contain, except the classes in ``seen``."""
-    for cls in filter(has_fields, parts_of(annotation)):
-        if cls not in seen:
-            seen.add(cls)
-            for field in fields(cls):
-                yield field
-                yield from reachable_fields(field.annotation, seen)
+def reachable_classes(annotations: Iterable[Any]) -> set[type]:
+    """Return the dataclasses and models in some types, and those that they contain."""
+    found: set[type] = set()
+    pending = list(annotations)
+    while pending:
+        for cls in parts_of(pending.pop()):
+            if has_fields(cls) and cls not in found:
+                found.add(cls)
+                pending += [field.annotation for field in fields(cls)]
+    return found
+
+
+def reachable_fields(cls: Any) -> list[Field]:
+    """Return the fields of a class, and of the classes that it contains."""
+    return [field for each in reachable_classes([cls]) for field in fields(each)]
 
 
 def has_secret_type(field: Field) -> bool:

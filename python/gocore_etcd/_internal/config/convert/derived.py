@@ -6,6 +6,7 @@ from collections.abc import Callable, Iterable, Mapping
 from contextlib import suppress
 from typing import Any, NamedTuple, TypeAlias
 
+from gocore_etcd._internal.config.convert.contents import are_same
 from gocore_etcd._internal.config.convert.declared import Field, fields, is_section
 from gocore_etcd._internal.config.convert.independence import has_independent_fields, has_one_class
 from gocore_etcd._internal.config.convert.pydantic_model import add_excluded_fields
@@ -122,7 +123,6 @@ def find_derived(
 def arguments_of(settings: Any) -> Values:
     """Return the values from which the class of some settings makes them again, without those that it does not need."""
     cls: Any = type(settings)
-    wanted = document_of(settings).nested()
 
     def read(raw: Any) -> Any:
         add_excluded_fields(raw, settings)
@@ -131,7 +131,11 @@ def arguments_of(settings: Any) -> Values:
     bare: Values = {}
     # A class with required fields makes nothing without arguments.
     with suppress(Exception):
-        bare = document_of(cls()).nested()
+        made = cls()
+        if is_section(cls) and are_same(made, settings):
+            return {}
+        bare = document_of(made).nested()
+    wanted = document_of(settings).nested()
     if bare == wanted and is_section(cls):
         return {}
     everywhere = bound_fields(settings, wanted)

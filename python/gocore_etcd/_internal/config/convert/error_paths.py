@@ -32,9 +32,7 @@ def set_model_path(error: ValueError, path: str) -> None:
 
 def set_settings_class(error: ValueError, cls: Any) -> None:
     """Note the class whose fields may be named in the paths of an error."""
-    vars(error)["field_names"] = {
-        normalize_name(name) for field in reachable_fields(cls, set()) for name in field.names
-    }
+    vars(error)["field_names"] = {normalize_name(name) for field in reachable_fields(cls) for name in field.names}
 
 
 def shown_path(error: BaseException, path: str) -> str:

@@ -111,9 +111,14 @@ def _is_descriptor(cls: Any, field: Field) -> bool:
 
 def _has_validator_with_info(schema: Any) -> bool:
     """Return whether a schema of pydantic-core has a validator that gets the other fields, as ``info.data``."""
-    if isinstance(schema, dict):
-        parts = (part for key, part in schema.items() if key != "default" or "schema" not in schema)
-        return any(map(_has_validator_with_info, parts))
-    if isinstance(schema, list | tuple):
-        return any(map(_has_validator_with_info, schema))
-    return isinstance(schema, str) and schema == "with-info"
+    pending = [schema]
+    while pending:
+        part = pending.pop()
+        if isinstance(part, str):
+            if part == "with-info":
+                return True
+        elif isinstance(part, dict):
+            pending += (part | {"default": None} if "schema" in part else part).values()
+        elif isinstance(part, (list, tuple)):
+            pending += part
+    return False

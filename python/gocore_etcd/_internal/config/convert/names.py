@@ -46,7 +46,7 @@ def match_fields(cls: Any, value: Any) -> Any:
 
 @once_per_class
 def _matcher_of(cls: Any) -> _Matcher:
-    return _Matcher(list(unwrap_types([cls])), {})
+    return _Matcher(unwrap_types([cls]), {})
 
 
 class _Matcher:
@@ -137,11 +137,11 @@ class _Matcher:
         if isinstance(place, str) and place not in self._known:
             # Not remembered, because a document may have any names.
             return self._for([])
-        if isinstance(place, int):
-            kinds = _item_kinds(self._kinds, place)
+        if isinstance(place, str):
+            kinds = self._known[place]
         else:
-            kinds = self._entry_kinds if place is None else self._known[place]
-        return self._below.setdefault(place, self._for(list(unwrap_types(kinds))))
+            kinds = unwrap_types(self._entry_kinds if place is None else _item_kinds(self._kinds, place))
+        return self._below.setdefault(place, self._for(kinds))
 
     def _for(self, kinds: Kinds) -> _Matcher:
         key = tuple(map(id, kinds))
@@ -168,7 +168,7 @@ def _sets_item_of_field(name: str, value: RawMap, known: dict[str, Kinds]) -> bo
 
 def _sets_field_of_item(list_kinds: Kinds, value: RawMap) -> bool:
     """Return whether the key of a list goes on with an index and a name, as ``eu.0.tags`` and unlike ``10.0.0.1``."""
-    return _can_be_map(_item_kinds(list(unwrap_types(list_kinds)), 0)) and any(
+    return _can_be_map(_item_kinds(unwrap_types(list_kinds), 0)) and any(
         (key.isdigit() and any(not name[:1].isdigit() for name in below)) or _sets_field_of_item(list_kinds, below)
         for key, below in value.items()
         if isinstance(below, RawMap)
@@ -202,7 +202,7 @@ def _keys_unset_by_null(kind: Any) -> set[str]:
     return {
         field.key
         for field in fields(kind)
-        if field.default is None and not any(each in (Any, types.NoneType) for each in unwrap_types([field.annotation]))
+        if field.default is None and not any(each in (Any, types.NoneType) for each in field.declared.kinds)
     }
 
 
@@ -304,12 +304,12 @@ def _fields(classes: tuple[Any, ...]) -> tuple[dict[str, Kinds], dict[str, str]]
     found: dict[str, Kinds] = {}
     for field in (field for cls in classes for field in fields(cls)):
         for name in field.names:
-            found.setdefault(name, []).append(field.annotation)
+            found.setdefault(name, []).extend(field.declared.kinds)
     return found, {normalize_name(name): name for name in reversed(found)}
 
 
 def _can_be_map(kinds: Iterable[Any]) -> bool:
-    bases = [typing.get_origin(kind) or kind for kind in unwrap_types(kinds)]
+    bases: Kinds = [typing.get_origin(kind) or kind for kind in unwrap_types(kinds)]
     return not all(
         base is Literal or (isinstance(base, type) and issubclass(base, _NON_MAP_TYPES)) or is_path(base)
         for base in bases

@@ -12,7 +12,7 @@ from contextlib import suppress
 from contextvars import ContextVar
 from typing import TYPE_CHECKING, Any, Final, TypeVar
 
-from gocore_etcd._internal.config.convert.declared import once_per_class, parts_of, reachable_fields
+from gocore_etcd._internal.config.convert.declared import once_per_class, reachable_classes
 from gocore_etcd._internal.config.convert.own_sources import is_kind, is_settings_file, sources_of
 from gocore_etcd._internal.config.convert.serialize import is_base_settings
 
@@ -37,9 +37,7 @@ def with_arguments_first(model_class: Any, validate: Callable[[], R]) -> R:
 
 @once_per_class
 def _classes_to_reorder(model_class: Any) -> frozenset[type]:
-    parts = [part for field in reachable_fields(model_class, set()) for part in parts_of(field.annotation)]
-    classes = {part for part in [model_class, *parts] if isinstance(part, type) and is_base_settings(part)}
-    found = frozenset(filter(_needs_other_order, classes))
+    found = frozenset(filter(_needs_other_order, filter(is_base_settings, reachable_classes([model_class]))))
     for cls in found:
         owner = next(base for base in cls.__mro__ if _METHOD in vars(base))
         if not isinstance(method := vars(owner)[_METHOD], _Wrapper):

@@ -19,7 +19,14 @@ from collections.abc import Callable, Iterator
 from contextlib import suppress
 from typing import Any, Final, Literal, Optional, TypeAlias, Union
 
-from gocore_etcd._internal.config.convert.declared import Field, fields, is_path, once_per_class, wrapped_type
+from gocore_etcd._internal.config.convert.declared import (
+    Field,
+    fields,
+    is_path,
+    is_section,
+    once_per_class,
+    wrapped_type,
+)
 from gocore_etcd._internal.config.convert.error_paths import PathError, join_path, set_model_path, set_settings_class
 from gocore_etcd._internal.config.convert.names import FieldNames, join_dotted_keys
 from gocore_etcd._internal.config.convert.notation import NOTATIONS, parse_value
@@ -51,7 +58,7 @@ def reader_of(cls: Any) -> Callable[[Any], Any]:
     """Return the function that makes a dataclass or a pydantic model of raw values."""
     if hasattr(cls, "model_validate"):
         # Fields that are written by name must also be readable by name. If an older pydantic cannot do that,
-        # `check_round_trip` refuses the defaults.
+        # `load_defaults` refuses the defaults.
         names = {"by_alias", "by_name"} & inspect.signature(cls.model_validate).parameters.keys()
         return functools.partial(_read_settings, cls, functools.partial(_model, cls, dict.fromkeys(names, True)))
     return functools.partial(_read_settings, cls, Annotation(cls, "").reader())
@@ -406,6 +413,9 @@ def _refuse(why: str, _value: Any, _path: str) -> Any:
 
 def can_read(cls: Any, field: Field) -> bool:
     """Return whether a configuration can hold the type of a field of a dataclass."""
+    # A section's reader refuses its own fields one by one.
+    if is_section(field.annotation) and dataclasses.is_dataclass(field.annotation):
+        return True
     with suppress(TypeError):
         return bool(_field_reader(Annotation(cls, ""), field))
     return False

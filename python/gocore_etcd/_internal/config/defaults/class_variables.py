@@ -7,7 +7,6 @@ from contextlib import suppress
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from gocore_etcd._internal.config.convert.declared import fields
-from gocore_etcd._internal.config.convert.derived import Values
 from gocore_etcd._internal.config.convert.own_sources import (
     by_keys,
     is_kind,
@@ -19,6 +18,8 @@ from gocore_etcd._internal.config.convert.raw_value import KeyPath, normalize_na
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Mapping
+
+    from gocore_etcd._internal.config.convert.derived import Values
 
 _DEFAULT: Final = object()
 """Stands for a value that stays a default. It still hides those of the class's lower sources."""
