@@ -1,9 +1,12 @@
+use std::sync::atomic::{AtomicUsize, Ordering};
+
+use futures_util::future::BoxFuture;
 use serde::Deserialize;
 use serde_json::{Value as Json, json};
 
 use super::*;
-use crate::FileSource;
 use crate::tree::letter_case::NAMES_READ;
+use crate::{Document, FileSource, Source};
 
 /// The defaults and the file, for a number of names.
 type Shape = fn(usize) -> (Json, Json);
@@ -76,5 +79,37 @@ async fn the_work_of_a_read_is_linear_in_its_names() {
         };
         let (small, large) = (work(30).await, work(300).await);
         assert!(small.iter().zip(large).all(|(small, large)| large <= 12 * small), "{name}: {small:?}, {large:?}");
+    }
+}
+
+/// A source whose load computes for longer than the budget of a thread. It counts its loads.
+struct Large(Arc<AtomicUsize>);
+
+impl Source for Large {
+    fn name(&self) -> &str {
+        "large"
+    }
+
+    fn load(&self) -> BoxFuture<'_, Result<Document>> {
+        Box::pin(async {
+            std::thread::sleep(Duration::from_millis(60));
+            self.0.fetch_add(1, Ordering::Relaxed);
+            Document::from_json(r#"{"port": 2}"#)
+        })
+    }
+}
+
+#[tokio::test]
+async fn a_renewal_does_not_wait_for_the_reads_of_all_managers() {
+    let loads = Arc::new(AtomicUsize::new(0));
+    let read = |_| {
+        let manager = Manager::new("app", json!({"port": 1})).source(Large(loads.clone()));
+        tokio::spawn(async move { manager.read().await })
+    };
+    let reads: Vec<_> = (0..8).map(read).collect();
+    let renewal = tokio::spawn(async move { loads.load(Ordering::Relaxed) });
+    assert!(renewal.await.unwrap() < reads.len());
+    for read in reads {
+        read.await.unwrap().unwrap();
     }
 }

@@ -17,6 +17,7 @@ use crate::manager::layers::source_state::SourceState;
 use crate::source::SourceWatch;
 use crate::tree::raw_value::RawMap;
 use common::error::{Error, ErrorExt, ErrorKind, Result};
+use common::turns::in_turns;
 
 const OP: &str = "config.watch";
 
@@ -92,7 +93,7 @@ impl<V: Clone + Send + Sync + 'static> Watch<V> {
     ///
     /// [`Engine::last_error`]: super::Engine::last_error
     pub async fn next(&mut self) -> Result<Candidate<V>> {
-        AssertUnwindSafe(self.wait_for_candidate()).catch_unwind().await.unwrap_or_else(|panic| {
+        AssertUnwindSafe(in_turns(self.wait_for_candidate())).catch_unwind().await.unwrap_or_else(|panic| {
             report_end(&self.shared, UnexpectedEnd::Panic);
             resume_unwind(panic)
         })
