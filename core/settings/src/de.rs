@@ -123,7 +123,7 @@ impl<'de> Node<'de> {
 
     /// Gives this node to a type, and masks its values in the type's error.
     fn read<T>(self, deserialize: impl FnOnce(Self) -> Result<T, Mismatch>) -> Result<T, Mismatch> {
-        deserialize(self).map_err(|error| error.without(|| self.texts()))
+        deserialize(self).map_err(|error| error.without(&|| self.texts()))
     }
 
     /// The scalars in this node, in each form that a type may have got.

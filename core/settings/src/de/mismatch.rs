@@ -106,7 +106,7 @@ impl Mismatch {
 
     /// Masks the `inputs` of the type in its text. In a message of its own also their parts, because a parser may quote
     /// only the part that it refuses.
-    pub(super) fn without(mut self, inputs: impl FnOnce() -> Vec<String>) -> Self {
+    pub(super) fn without(mut self, inputs: &dyn Fn() -> Vec<String>) -> Self {
         if !std::mem::take(&mut self.needs_masking) {
             return self;
         }

@@ -312,6 +312,13 @@ impl FromIterator<(String, RawValue)> for Entries {
         let entries = entries.into_iter();
         let mut few = Vec::with_capacity(entries.size_hint().0);
         few.extend(entries);
+        Self::from_unsorted(few)
+    }
+}
+
+impl Entries {
+    /// Not generic, so that the sort is compiled once.
+    fn from_unsorted(mut few: Vec<(String, RawValue)>) -> Self {
         let shared = match few.len() {
             0 => return Self::new(),
             1..=MAX_FEW => {
