@@ -10,6 +10,9 @@ updates:
         update-types: [minor, patch]
         # Its types are part of our API, so it gets a pull request of its own.
         exclude-patterns: [etcd-client]
+    ignore:
+      # Its version selects how `url` reads international host names. 1.2 takes ICU, which is much slower to compile.
+      - dependency-name: idna_adapter
 
   - package-ecosystem: pip
     directories: [/python, /xtask/docs]
