@@ -114,9 +114,11 @@ impl Program {
             Language::Rust => Executable::Binary(built.agent.clone()),
             Language::C => Executable::Binary(compile_agent("agent.c", &built.library)?),
             Language::Cplusplus => Executable::Binary(compile_agent("agent.cpp", &built.library)?),
-            Language::Python => Executable::Script(Python::with_package()?, source("python/tests/agents/agent.py")),
+            Language::Python => {
+                Executable::Script(Python::with_package_only()?, source("python/tests/agents/agent.py"))
+            }
             Language::Asyncio => {
-                Executable::Script(Python::with_package()?, source("python/tests/agents/agent_async.py"))
+                Executable::Script(Python::with_package_only()?, source("python/tests/agents/agent_async.py"))
             }
             Language::Go => Executable::Binary(go::agent()?),
         };

@@ -4,6 +4,8 @@ use std::env;
 use std::process::Command;
 
 use anyhow::{Context, Result};
+use gocore_etcd_tests::needs::Need;
+use gocore_etcd_tests::python::Python;
 
 use crate::build;
 
@@ -13,6 +15,9 @@ pub(crate) fn run() -> Result<()> {
     println!("protoc: {}", version(&env::var("PROTOC").unwrap_or_else(|_| "protoc".into()))?);
     let (etcd, programs) = build::etcd_and_programs()?;
     println!("{etcd}");
+    if Need::Python.is_met() {
+        Python::with_tools()?;
+    }
     let languages: Vec<_> = programs.available.iter().map(|program| program.language.name()).collect();
     println!("languages: {}", languages.join(", "));
     if !programs.missing.is_empty() {

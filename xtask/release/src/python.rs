@@ -1,7 +1,7 @@
 //! Builds the Python package as a wheel and installs it into an empty environment, as users do.
 //!
 //! The tools (maturin, pytest, …) are installed once, in a virtual environment below `target/python/`, with the
-//! versions from `python/tools.txt`.
+//! versions from `python/tools.txt`. The demo needs only maturin, so the others follow when something asks for them.
 
 use std::env;
 use std::fs;
@@ -86,14 +86,44 @@ impl Python {
     /// # Errors
     /// If a step fails; the error names it.
     pub fn with_tools() -> Result<Self> {
-        Self::with_requirements("tools", TOOLS)
+        let python = Self::with_maturin()?;
+        let list = python_work_dir()?.join("tools/requirements.txt");
+        build_if_changed(&list, &[""; 0], TOOLS, || {
+            eprintln!("gocore_etcd: installing python/tools.txt from PyPI, once ...");
+            python.install_requirements(&list, TOOLS)
+        })?;
+        Ok(python)
     }
 
-    /// The interpreter of an environment with the package. Builds and installs it again if a source has changed.
+    /// The same interpreter as [`Python::with_tools`], but the tools other than maturin may be missing.
+    fn with_maturin() -> Result<Self> {
+        let maturin = TOOLS.lines().find(|line| line.starts_with("maturin==")).context("tools.txt has no maturin")?;
+        let venv_dir = python_work_dir()?.join("tools");
+        let python = Self(venv_dir.join("bin/python"));
+        // It starts empty after each change of the list, so that a removed tool does not stay.
+        build_if_changed(&venv_dir, &[""; 0], TOOLS, || {
+            eprintln!("gocore_etcd: installing {maturin} from PyPI, once ...");
+            Self::of_machine().run(["-m", "venv", "--clear", &venv_dir.to_string_lossy()])?;
+            python.install_requirements(&venv_dir.join("maturin.txt"), maturin)
+        })?;
+        Ok(python)
+    }
+
+    /// The interpreter of an environment with the package and the tools. Builds and installs the package again if a
+    /// source has changed.
     ///
     /// # Errors
     /// If a step fails; the error names it.
     pub fn with_package() -> Result<Self> {
+        Self::with_tools()?;
+        Self::with_package_only()
+    }
+
+    /// The same interpreter as [`Python::with_package`], for programs that import none of the tools.
+    ///
+    /// # Errors
+    /// If a step fails; the error names it.
+    pub fn with_package_only() -> Result<Self> {
         let (dir, machine) = (python_work_dir()?, Self::of_machine());
         let (venv_dir, out) = (dir.join("package"), dir.join("wheel"));
         let version = machine.output(["-c", "import sys; print(sys.executable, sys.version)"])?;
@@ -101,7 +131,7 @@ impl Python {
             eprintln!("gocore_etcd: building the Python package ...");
             // Remove the previous wheel, so that the directory contains only one.
             let _ = fs::remove_dir_all(&out);
-            machine.install(&wheel("dev", &out)?, &venv_dir).map(drop)
+            machine.install_package(&wheel("dev", &out)?, &venv_dir).map(drop)
         })?;
         Ok(Self(venv_dir.join("bin/python")))
     }
@@ -134,14 +164,17 @@ impl Python {
         build_if_changed(&venv_dir, &[""; 0], requirements, || {
             eprintln!("gocore_etcd: installing the environment `{name}` from PyPI, once ...");
             Self::of_machine().run(["-m", "venv", "--clear", &venv_dir.to_string_lossy()])?;
-            let list = venv_dir.join("requirements.txt");
-            fs::write(&list, requirements).with_context(|| list.display().to_string())?;
-            // Most of their modules are never imported, and compiling all takes longer than the installation itself.
-            let install =
-                ["-m", "pip", "--quiet", "--disable-pip-version-check", "install", "--no-deps", "--no-compile"];
-            python.run(install.into_iter().chain(["-r", &list.to_string_lossy()]))
+            python.install_requirements(&venv_dir.join("requirements.txt"), requirements)
         })?;
         Ok(python)
+    }
+
+    /// Writes the requirements to the file `list`, and installs them without their dependencies.
+    fn install_requirements(&self, list: &Path, requirements: &str) -> Result<()> {
+        fs::write(list, requirements).with_context(|| list.display().to_string())?;
+        // Most of their modules are never imported, and compiling all takes longer than the installation itself.
+        let install = ["-m", "pip", "--quiet", "--disable-pip-version-check", "install", "--no-deps", "--no-compile"];
+        self.run(install.into_iter().chain(["-r", &list.to_string_lossy()]))
     }
 
     /// What this interpreter lacks to build and run the package; None if nothing is missing.
@@ -152,7 +185,7 @@ impl Python {
             Err(_) => Some(format!("there is no {name} with venv")),
             Ok(output) => match output.strip_prefix("False ") {
                 Some(version) => Some(format!("{name} is {version}, older than 3.11")),
-                None => Self::with_tools().err().map(|why| {
+                None => Self::with_maturin().err().map(|why| {
                     format!(
                         "its tools could not be installed from PyPI: {}",
                         format!("{why:#}").lines().last().unwrap_or_default()
@@ -167,10 +200,16 @@ impl Python {
     /// # Errors
     /// If a step fails; the error names it.
     pub fn install(&self, package: &Path, dir: &Path) -> Result<Self> {
+        Self::with_tools()?;
+        self.install_package(package, dir)
+    }
+
+    /// As [`Python::install`], but the environment has the tools only once [`Python::with_tools`] has installed them.
+    fn install_package(&self, package: &Path, dir: &Path) -> Result<Self> {
         let (venv_dir, package) = (dir.to_string_lossy(), package.to_string_lossy());
         self.run(["-m", "venv", "--clear", "--without-pip", &venv_dir])?;
         let python = Self(dir.join("bin/python"));
-        let tools = Self::with_tools()?;
+        let tools = Self::with_maturin()?;
         let interpreter = python.0.to_string_lossy().into_owned();
         let quiet = ["-m", "pip", "--quiet", "--disable-pip-version-check", "--python", &interpreter];
         tools.run(quiet.into_iter().chain(["install", "--no-index", "--no-deps", &package]))?;
@@ -181,7 +220,7 @@ impl Python {
     /// Appends the tools' packages to the search path, so that the environment's own packages have precedence.
     fn add_tools(&self) -> Result<()> {
         let site = "import site; print(site.getsitepackages()[0])";
-        let (own_site, tools_site) = (self.output(["-c", site])?, Self::with_tools()?.output(["-c", site])?);
+        let (own_site, tools_site) = (self.output(["-c", site])?, Self::with_maturin()?.output(["-c", site])?);
         Ok(fs::write(Path::new(own_site.trim()).join("tools.pth"), tools_site)?)
     }
 

@@ -60,6 +60,7 @@ impl Python {
         let (package, versions) = (package.to_string_lossy(), versions.to_string_lossy());
         let pip = ["-m", "pip", "--quiet", "--disable-pip-version-check", "install", "--constraint", &versions];
         python.run(pip.into_iter().chain([&*package]).chain(OWN_TOOLS))?;
+        Self::with_tools()?;
         python.add_tools()?;
         Ok(python)
     }

@@ -22,7 +22,7 @@ pub(super) const FREE_THREADED_VERSION: &str = "3.14";
 /// The output of maturin.
 pub fn wheel(profile: &str, out: &Path) -> Result<PathBuf> {
     // The wheel works with all versions (abi3). Using the same interpreter every time avoids rebuilding pyo3.
-    wheel_for(&Python::with_tools()?, profile, out)
+    wheel_for(&Python::with_maturin()?, profile, out)
 }
 
 /// As [`wheel`], for this interpreter, which may be free-threaded.
@@ -80,7 +80,7 @@ fn run_maturin(suffix: &str, out: &Path, args: &[&str], zig: Option<(&Zig, Platf
     // Only one build may run at a time: the licences and the module are written to the same place for every platform.
     let _lock = lock(&python_work_dir()?.join("maturin.lock"))?;
     write_licences(&source, &zig.map_or_else(host, |(_, platform)| Ok(platform.triple()))?)?;
-    let mut maturin = Python::with_tools()?.command();
+    let mut maturin = Python::with_maturin()?.command();
     maturin.current_dir(source).args(["-m", "maturin"]).args(args).arg("--out").arg(out);
     // `cargo-for-tests` reuses the crates that were compiled for the tests. Not on macOS, where the module needs
     // maturin's arguments for the linker.
