@@ -8,6 +8,8 @@ use gocore_etcd_release::cargo::{build_files, cargo, format_command};
 use gocore_etcd_release::dev_build::DevBuild;
 use gocore_etcd_release::python::Python;
 
+use crate::etcd;
+
 /// Prints the command and runs it with inherited output. Fails if its exit code is not 0.
 pub(crate) fn run_command(mut command: Command) -> Result<()> {
     let shown = format_command(&command);
@@ -24,7 +26,9 @@ pub(crate) fn demo(args: &[String]) -> Result<()> {
     let mut build = cargo(&["build", "--locked", "--lib", "--bin", "demo", "--bin", "agent", "--bin", "gocore-etcd"]);
     // For `cargo xtask etcd`, so that the first programs of the README compile no Rust.
     build.args(["--bin", "find-etcd"]);
-    let [demo] = build_files(build, ["demo"])?;
+    let build = || build_files(build, ["demo"]);
+    let needs_no_etcd = args.iter().any(|arg| arg.starts_with("--endpoints") || arg == "--help" || arg == "-h");
+    let [demo] = if needs_no_etcd { build() } else { etcd::precompile_during(build) }?;
     exec(Command::new(demo).args(args).envs(DevBuild::from_cargo()?.variables()))
 }
 

@@ -6,6 +6,8 @@ use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
+use gocore_etcd_release::go;
+
 use super::{Machine, store};
 use crate::debian;
 use crate::python::Python;
@@ -47,8 +49,8 @@ impl GoMod {
 /// Builds etcd, once. Takes about a minute.
 pub(super) fn build_with_go(machine: &Machine, go_mod: GoMod) -> Result<PathBuf, String> {
     store::get_or_create(&machine.binaries_dir, &format!("etcd-{}", go_mod.version()), |binary| {
-        let mut build = go_build(machine, "tools/etcd", binary)?;
-        eprintln!("gocore_etcd: building etcd {} with Go, once (two minutes or more) ...", go_mod.version());
+        let mut build = go_build(machine, go::ETCD_MODULE, binary)?;
+        eprintln!("gocore_etcd: building etcd {} with Go, once ...", go_mod.version());
         build.args(["-modfile", go_mod.name, "."]);
         run(build)
     })
@@ -66,12 +68,7 @@ pub(super) fn build_tool_with_go(machine: &Machine, name: &str) -> Result<PathBu
 
 /// The command that builds `binary` in a module of the workspace. It lacks the package.
 fn go_build(machine: &Machine, module: &str, binary: &Path) -> Result<Command, String> {
-    let mut build = Command::new(machine.in_path("go").ok_or("there is no `go` on PATH")?);
-    build.current_dir(super::workspace().join(module));
-    build.envs(crate::go::BUILD_ENV).env_remove("GOFLAGS");
-    // Without symbols linking is faster and the file is a third smaller.
-    build.args(crate::go::BUILD_ARGS).args(["-ldflags=-s -w", "-o"]).arg(binary);
-    Ok(build)
+    Ok(go::build(&machine.in_path("go").ok_or("there is no `go` on PATH")?, module, binary))
 }
 
 /// Downloads etcd (19 MB), once. Installs nothing.

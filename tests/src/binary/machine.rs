@@ -4,7 +4,9 @@ use std::env;
 use std::ffi::OsString;
 use std::path::PathBuf;
 
-use super::{ETCD_BIN, Etcd, NO_RELEASE_DOWNLOAD, OLDEST_SUPPORTED_VERSION, Origin, fetch, release, target};
+use gocore_etcd_release::paths;
+
+use super::{ETCD_BIN, Etcd, NO_RELEASE_DOWNLOAD, OLDEST_SUPPORTED_VERSION, Origin, fetch, release};
 use crate::launch::find_program;
 use crate::python::Python;
 
@@ -29,7 +31,7 @@ impl Machine {
             path: env::var_os("PATH").unwrap_or_default(),
             python: Python::of_machine(),
             releases_url: env::var_os(NO_RELEASE_DOWNLOAD).is_none().then(|| release::RELEASES_URL.to_owned()),
-            binaries_dir: target().join("etcd"),
+            binaries_dir: paths::etcd_binaries(),
         }
     }
 

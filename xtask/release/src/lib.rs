@@ -5,6 +5,7 @@
 //! - [`dist`]: everything that a release consists of; `dist/deb_and_rpm.rs` builds the packages of distributions
 //! - [`library`] builds the C library, [`program`] the command line program; [`install`] lays them out below a prefix
 //! - [`dev_build`]: the library and the programs that the demo and the tests run
+//! - [`go`]: how Go builds etcd and other programs for them
 //! - [`python`]: wheels, the sdist and virtual environments
 //! - [`site`]: the manual and the reference as a web site
 //! - [`licences`]: the licences of the libraries that a package contains
@@ -16,6 +17,7 @@ pub mod build_cache;
 pub mod cargo;
 pub mod dev_build;
 pub mod dist;
+pub mod go;
 pub mod install;
 pub mod library;
 pub mod licences;

@@ -22,6 +22,11 @@ pub fn target() -> PathBuf {
     workspace().join(chosen)
 }
 
+/// The directory in which the test harness keeps the etcd that it has built or downloaded.
+pub fn etcd_binaries() -> PathBuf {
+    target().join("etcd")
+}
+
 /// Locks a file until it is closed. The kernel also releases the lock when this process dies. (`File::lock` is newer
 /// than our MSRV.)
 ///
