@@ -13,7 +13,7 @@ use crate::fixtures::{check_unless_cached, compiler, root, run_successfully};
 use crate::header::{assert_compiles, declarations, header};
 
 /// The name of the slow tests that run no program, among those that were not run.
-const COMPILER_CHECKS: &str = "what compilers make of the C++ headers";
+pub(crate) const COMPILER_CHECKS: &str = "what compilers make of the C++ headers";
 
 /// The parts of `gocore_etcd.hpp`, by their paths below `include`.
 fn parts() -> Vec<String> {
@@ -235,6 +235,9 @@ std::optional<Lock> use(const Client &client, Error &error, void (&handler)(cons
 /// In both cases the body of an `if` would run without the lock.
 #[test]
 fn a_temporary_lock_cannot_be_tested_and_no_optional_is_deduced_around_it() {
+    if skips_long_test_outside_ci(COMPILER_CHECKS) {
+        return;
+    }
     needs!(Cplusplus);
     check_unless_cached("held_results", file!(), || {
         let dir = tempfile::tempdir().expect("a directory");
@@ -326,6 +329,9 @@ void use(const Client &client, const Lock &lock, const Leadership &leadership, c
 
 #[test]
 fn calls_work_on_const_objects_and_with_an_error_after_the_required_arguments() {
+    if skips_long_test_outside_ci(COMPILER_CHECKS) {
+        return;
+    }
     needs!(Cplusplus);
     check_unless_cached("short_calls", file!(), || {
         let dir = tempfile::tempdir().expect("a directory");
@@ -350,6 +356,9 @@ fn write_empty_standard_headers(dir: &Path) {
 
 #[test]
 fn an_older_standard_than_cplusplus_17_gets_one_error() {
+    if skips_long_test_outside_ci(COMPILER_CHECKS) {
+        return;
+    }
     needs!(Cplusplus);
     check_unless_cached("older", file!(), || {
         let dir = tempfile::tempdir().expect("a directory");

@@ -13,7 +13,7 @@ use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader, Lines};
 use tokio::process::{Child, ChildStdout, Command};
 use tokio::time::timeout;
 
-use crate::fixtures::{compile, compile_with, run, write_source};
+use crate::fixtures::{compile, compile_with, run, skips_other_cplusplus_flags, write_source};
 
 const PROGRAM: &str = include_str!("../../../examples/c/callbacks.c");
 
@@ -102,6 +102,9 @@ async fn the_documented_watches_print_each_change_and_their_errors() {
 
 #[tokio::test]
 async fn the_documented_owner_of_a_watch_can_be_destroyed_inside_another_handler() {
+    if skips_other_cplusplus_flags() {
+        return;
+    }
     needs!(Cplusplus, Sanitizer("address"));
     let blocks = documents::blocks_of("docs/c-and-cpp.md", "cpp");
     let backend = blocks.into_iter().find(|block| block.code.contains("struct Backend")).expect("the page has it");

@@ -8,10 +8,13 @@ use std::time::{Duration, Instant};
 use etcd_client::{AlarmAction, AlarmType};
 use gocore_etcd_core::{Client, JobState};
 use gocore_etcd_tests::fixtures::client_of;
+use gocore_etcd_tests::skip::skips_long_test_outside_ci;
 use gocore_etcd_tests::{Agent, Proxy, Server, eventually, needs, skip_or_fail_in_ci};
 
 use crate::clang::Clang;
-use crate::fixtures::{compile, compile_with, has_cplusplus, root, run};
+use crate::fixtures::{
+    compile, compile_with, has_cplusplus, root, run, runs_cplusplus_examples, skips_other_cplusplus_flags,
+};
 use crate::readme::assert_first_program_has_written;
 
 const WAIT_TIMEOUT: Duration = Duration::from_secs(60);
@@ -21,7 +24,7 @@ fn examples(name: &str) -> Vec<(String, PathBuf)> {
     let with_gcc = |source: String| (source.clone(), compile(&root().join(source).to_string_lossy()));
     let cplusplus = format!("examples/cpp/{name}.cpp");
     let mut programs = vec![with_gcc(format!("examples/c/{name}.c"))];
-    programs.extend(has_cplusplus().then(|| with_gcc(cplusplus.clone())));
+    programs.extend(runs_cplusplus_examples().then(|| with_gcc(cplusplus.clone())));
     programs.extend(Clang::get().map(|clang| (format!("{cplusplus} with clang"), clang.compile(&cplusplus, &[]))));
     programs
 }
@@ -104,6 +107,9 @@ async fn the_examples_of_a_schedule_finish_their_run_at_sigterm() {
 
 #[tokio::test]
 async fn the_example_of_a_stop_token_stops_its_work_at_the_end_of_the_subscription() {
+    if skips_other_cplusplus_flags() {
+        return;
+    }
     needs!(Cplusplus);
     let server = Server::plain().await;
     let program = compile_with(&root().join("examples/cpp/stop_token.cpp").to_string_lossy(), &["-std=c++20"]);
@@ -258,6 +264,9 @@ async fn the_example_of_a_service_takes_flags_and_is_listed_while_it_is_healthy(
 
 #[tokio::test]
 async fn calls_over_grpc_continue_in_cplusplus_while_an_instance_is_killed_and_another_comes() {
+    if skips_long_test_outside_ci("the examples for gRPC in C++") {
+        return;
+    }
     let flags = Command::new("pkg-config").args(["--cflags", "--libs", "grpc++"]).output();
     let Some(flags) = flags.ok().filter(|output| output.status.success() && has_cplusplus()) else {
         return skip_or_fail_in_ci("the examples for gRPC in C++", "there is no grpc++");

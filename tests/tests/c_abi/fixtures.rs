@@ -10,6 +10,9 @@ use gocore_etcd_tests::build_cache::build_if_changed;
 use gocore_etcd_tests::c::{self, Library};
 pub(crate) use gocore_etcd_tests::c::{built_library as library, compiler};
 use gocore_etcd_tests::needs::Need;
+use gocore_etcd_tests::skip::{omits_long_part_outside_ci, skips_long_test_outside_ci};
+
+use crate::bundles::compile_bundled;
 
 /// The workspace's root.
 pub(crate) fn root() -> &'static Path {
@@ -59,6 +62,16 @@ pub(crate) fn has_cplusplus() -> bool {
     !Need::Cplusplus.omits_part()
 }
 
+/// Whether to run the examples and the documents' programs in C++, which repeat those in C. If not, this reports it.
+pub(crate) fn runs_cplusplus_examples() -> bool {
+    !omits_long_part_outside_ci("the examples and the documents' programs in C++") && has_cplusplus()
+}
+
+/// Whether to skip a test that compiles the C++ headers once more, with other flags. If so, this reports it.
+pub(crate) fn skips_other_cplusplus_flags() -> bool {
+    skips_long_test_outside_ci("C++ with further standards, with sanitizers and without exceptions")
+}
+
 /// Compiles a program of `programs/` (or at an absolute path), and returns the path of the result.
 pub(crate) fn compile(source: &str) -> PathBuf {
     // Parsing `gocore_etcd.hpp` is about half of the time that g++ needs for a program.
@@ -67,7 +80,9 @@ pub(crate) fn compile(source: &str) -> PathBuf {
         c::precompile(&header).unwrap_or_else(|why| panic!("{why:#}"));
         header.display().to_string()
     });
-    if source.ends_with(".cpp") {
+    if let Some(program) = compile_bundled(source) {
+        program
+    } else if source.ends_with(".cpp") {
         compile_with(source, &["-include", &PRECOMPILED, "-Winvalid-pch"])
     } else {
         compile_with(source, &[])

@@ -5,6 +5,7 @@
 
 mod asan;
 mod asio;
+mod bundles;
 mod clang;
 mod classes;
 mod docs;

@@ -13,6 +13,7 @@ use serde_json::json;
 
 use crate::fixtures::{
     compile, compile_with, compiler, has_cplusplus, program_path, root, run, run_successfully, run_under_memcheck,
+    skips_other_cplusplus_flags,
 };
 
 /// Runs these programs one after the other against one etcd, in which each has keys of its own.
@@ -481,6 +482,9 @@ async fn out_of_memory_is_an_error_at_every_place_where_cplusplus_asks_for_some(
 
 #[tokio::test]
 async fn a_program_without_exceptions_gets_each_result_or_its_error() {
+    if skips_other_cplusplus_flags() {
+        return;
+    }
     needs!(Cplusplus);
     let server = Server::plain().await;
     run(compile_with("no_exceptions.cpp", &["-fno-exceptions"]), vec![server.endpoint()]).await;
@@ -488,6 +492,9 @@ async fn a_program_without_exceptions_gets_each_result_or_its_error() {
 
 #[tokio::test]
 async fn the_options_of_every_call_take_designated_initializers() {
+    if skips_other_cplusplus_flags() {
+        return;
+    }
     needs!(Cplusplus);
     let server = Server::plain().await;
     run(compile_with("options.cpp", &["-std=gnu++20"]), vec![server.endpoint()]).await;
@@ -507,6 +514,9 @@ fn compile_mixed(source: &str, args: &[&str]) -> PathBuf {
 
 #[tokio::test]
 async fn a_program_may_have_objects_with_and_without_exceptions() {
+    if skips_other_cplusplus_flags() {
+        return;
+    }
     needs!(Cplusplus);
     let server = Server::plain().await;
     run(compile_mixed("mixed.cpp", &["-fno-exceptions", "-DPLAIN"]), vec![server.endpoint()]).await;

@@ -7,7 +7,7 @@ use etcd_client::{AlarmAction, AlarmType, GetOptions};
 use gocore_etcd_tests::documents::Block;
 use gocore_etcd_tests::{Server, documents};
 
-use crate::fixtures::{compile_with, has_cplusplus, run, write_source};
+use crate::fixtures::{compile_with, run, runs_cplusplus_examples, write_source};
 
 /// The first program in C is an example, so `examples.rs` runs that one.
 pub(crate) async fn assert_first_program_has_written(server: &Server) {
@@ -29,7 +29,7 @@ fn compile_program(program: &Block, language: &str) -> PathBuf {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_documents_programs_compile_without_a_warning_and_do_what_they_say() {
-    for language in ["c"].into_iter().chain(has_cplusplus().then_some("cpp")) {
+    for language in ["c"].into_iter().chain(runs_cplusplus_examples().then_some("cpp")) {
         let server = Server::plain().await;
         let (programs, snippets): (Vec<_>, Vec<_>) =
             documents::blocks(language).into_iter().partition(|block| block.runs);
@@ -60,7 +60,7 @@ async fn the_documents_programs_compile_without_a_warning_and_do_what_they_say()
 async fn the_first_programs_print_the_error_and_fail_if_etcd_refuses_their_writes() {
     let server = Server::plain().await;
     server.client().await.alarm(AlarmAction::Activate, AlarmType::Nospace, None).await.expect("etcd is full");
-    for language in ["c"].into_iter().chain(has_cplusplus().then_some("cpp")) {
+    for language in ["c"].into_iter().chain(runs_cplusplus_examples().then_some("cpp")) {
         let blocks = documents::blocks_of("docs/getting-started.md", language);
         let program = blocks.into_iter().find(|block| block.runs).expect("a program");
         let mut command = Command::new(compile_program(&program, language));

@@ -2,9 +2,11 @@
 
 use std::process::Command;
 
+use gocore_etcd_tests::skip::skips_long_test_outside_ci;
 use gocore_etcd_tests::{Server, needs};
 
 use crate::clang::Clang;
+use crate::classes::COMPILER_CHECKS;
 use crate::fixtures::{check_unless_cached, compile, compiler, root, run, run_successfully};
 
 /// This file, and the programs that it compiles.
@@ -62,6 +64,9 @@ fn check_shapes(mut compiler: Command) {
 
 #[test]
 fn nested_optional_derived_and_recursive_structs_compile_with_gcc() {
+    if skips_long_test_outside_ci(COMPILER_CHECKS) {
+        return;
+    }
     needs!(Cplusplus);
     check_unless_cached("shapes_gcc", TESTS, || check_shapes(compiler("g++", "c++17")));
 }

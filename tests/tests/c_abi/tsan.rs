@@ -5,7 +5,7 @@ use std::process::{Command, Output};
 
 use gocore_etcd_tests::{Server, needs};
 
-use crate::fixtures::{compile_with, root};
+use crate::fixtures::{compile_with, root, skips_other_cplusplus_flags};
 
 /// Runs a program with the documented options.
 async fn run_sanitized(program: &Path, server: &Server, argument: Option<&str>) -> Output {
@@ -18,6 +18,9 @@ async fn run_sanitized(program: &Path, server: &Server, argument: Option<&str>) 
 
 #[tokio::test]
 async fn thread_sanitizer_sees_in_which_order_handlers_and_calls_run() {
+    if skips_other_cplusplus_flags() {
+        return;
+    }
     needs!(Cplusplus, Sanitizer("thread"));
     let server = Server::plain().await;
     let program = compile_with("races.cpp", &["-fsanitize=thread"]);
@@ -31,6 +34,9 @@ async fn thread_sanitizer_sees_in_which_order_handlers_and_calls_run() {
 
 #[tokio::test]
 async fn thread_sanitizer_finds_no_leak_of_threads_that_closing_could_not_join() {
+    if skips_other_cplusplus_flags() {
+        return;
+    }
     needs!(Linux, Cplusplus, Sanitizer("thread"));
     let server = Server::plain().await;
     let program = compile_with("unjoined_threads.cpp", &["-fsanitize=thread"]);

@@ -160,4 +160,5 @@ int main(int, char **argv)
     config.lazy = true;
     CHECK(!etcd::Client::connect(config).service_view("billing").call());
     CHECK(warnings.nth(2).find("because the view") != std::string::npos);
+    return 0;
 }

@@ -74,4 +74,5 @@ int main(int argc, char **argv)
     watch_filters_and_compaction(client);
     raw_calls(client);
     without_blocking(client);
+    return 0;
 }

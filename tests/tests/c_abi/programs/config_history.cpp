@@ -91,4 +91,5 @@ int main(int argc, char **argv)
     CHECK(source.history().empty() && zip() == "01234");
     source.forget_history();
     std::filesystem::remove_all(folder);
+    return 0;
 }

@@ -43,7 +43,7 @@ static void gives_up_on_a_check_that_waits_for_the_caller(const etcd::Client &cl
     returned->add();
 }
 
-int main()
+int main(int, char **)
 {
     etcd::Config config;
     config.endpoints = {unreachable_endpoint("")};
@@ -51,4 +51,5 @@ int main()
     const auto client = etcd::Client::connect(config);
     waits_for_a_slow_check(client);
     gives_up_on_a_check_that_waits_for_the_caller(client);
+    return 0;
 }

@@ -59,4 +59,5 @@ int main(int, char **argv)
     test_handler(client);
     test_validator_and_change_handler(client);
     test_job(client);
+    return 0;
 }

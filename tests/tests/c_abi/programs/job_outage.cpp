@@ -39,4 +39,5 @@ int main(int argc, char **argv)
     CHECK(!failed.get_future().get());
     const auto jobs = client.jobs();
     CHECK(jobs.at(0).state == etcd::JobState::succeeded && jobs.at(1).reason == "no disk");
+    return 0;
 }

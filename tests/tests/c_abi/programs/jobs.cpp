@@ -76,4 +76,5 @@ int main(int argc, char **argv)
     const auto client = etcd::Client::connect(config);
     test_semaphore_and_readers(client);
     test_jobs(client);
+    return 0;
 }

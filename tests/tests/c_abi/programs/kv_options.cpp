@@ -100,4 +100,5 @@ int main(int argc, char **argv)
     sorted_and_filtered(client.kv());
     previous_values_and_revisions(client.kv());
     chosen_ids(client.leases());
+    return 0;
 }

@@ -85,4 +85,5 @@ int main(int, char **argv)
     for (auto &thread : threads)
         thread.join();
     told_warnings.wait_until(2);
+    return 0;
 }

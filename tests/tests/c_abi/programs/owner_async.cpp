@@ -101,4 +101,5 @@ int main(int argc, char **argv)
     test_proclamations(client);
     if (argc > 2)
         test_frozen_etcd(client);
+    return 0;
 }

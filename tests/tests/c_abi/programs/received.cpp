@@ -103,4 +103,5 @@ int main(int, char **argv)
     test_a_validator_inside_a_change_handler();
     test_an_empty_value_is_an_empty_string(etcd::Client::connect(config_of(argv)));
     std::atexit(test_a_validator_at_exit);
+    return 0;
 }

@@ -15,4 +15,5 @@ int main(int, char **argv)
     etcd::Error error;
     CHECK(!etcd::ConfigManager::create(settings).read({}, error));
     CHECK(std::string(error.what()).find("; db.timeout is set in /go-core/config/shop ") != std::string::npos);
+    return 0;
 }

@@ -65,4 +65,5 @@ int main(int, char **argv)
     test_a_denial_is_logged_and_retried(client);
     test_work_that_asks_to_run_again_pauses(client);
     test_done_after_a_loss_does_not_count(client);
+    return 0;
 }

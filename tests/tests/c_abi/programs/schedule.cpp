@@ -208,4 +208,5 @@ int main(int argc, char **argv)
     test_stopped_work_is_interrupted(config, "lost", [](etcd::Client &host, auto &) {
         host.kv().remove(etcd::Range::prefix("/schedule-cpp/locks/lost/"));
     });
+    return 0;
 }

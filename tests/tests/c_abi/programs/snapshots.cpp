@@ -33,4 +33,5 @@ int main(int argc, char **argv)
     }
     snapshots.erase(snapshots.begin(), snapshots.end() - 1);
     CHECK(snapshots.at(0).get<int>("port") == 80 && snapshots[0].get<std::string>("text").size() == 500'000);
+    return 0;
 }

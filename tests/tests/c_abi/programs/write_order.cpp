@@ -389,4 +389,5 @@ int main(int argc, char **argv)
         test_closing_with_a_backlog(config, client);
         test_a_lease_does_not_wait_for_its_own_keys(config);
     }
+    return 0;
 }
