@@ -8,7 +8,7 @@ use std::env;
 use std::io::{self, Write};
 
 pub use gocore_etcd_release::test_report::REPORT_FILE_VARIABLE;
-use gocore_etcd_release::test_report::{Report, Totals};
+use gocore_etcd_release::test_report::{ONLY_IN_CI, Report, Totals};
 
 use crate::Etcd;
 
@@ -58,7 +58,7 @@ pub fn omits_long_part(what: &str) -> bool {
 pub fn omits_long_part_outside_ci(what: &str) -> bool {
     let omits = !is_ci() && !runs_slow_tests();
     if omits {
-        record(&format!("{what}: takes long; `CI=true` or `--all` runs it"));
+        record(&format!("{what}: {ONLY_IN_CI}"));
     }
     omits
 }

@@ -11,7 +11,7 @@ use std::process::{Command, ExitCode};
 
 use anyhow::Result;
 use gocore_etcd_release::cargo::cargo;
-use gocore_etcd_release::test_report::{REPORT_FILE_VARIABLE, Report};
+use gocore_etcd_release::test_report::{ONLY_IN_CI, REPORT_FILE_VARIABLE, Report};
 
 use self::results::Results;
 use crate::etcd::Etcd;
@@ -85,8 +85,12 @@ pub(crate) fn run(args: &[String]) -> Result<ExitCode> {
     unsafe { libc::signal(libc::SIGINT, libc::SIG_DFL) };
     let mut results = Results::default();
     let mut tested = if args.is_empty() {
-        let left_out = has(NO_SEPARATE_BUILDS).then_some(PACKAGES);
-        programs::all(with_env, all, left_out, parallelism.programs, &mut results)
+        let mut left_out = Vec::from_iter(has(NO_SEPARATE_BUILDS).then_some(PACKAGES));
+        if !all && !is_ci {
+            left_out.push(programs::DOCTESTS);
+            report.add_not_run(&format!("the doctests of Rust: {ONLY_IN_CI}"))?;
+        }
+        programs::all(with_env, all, &left_out, parallelism.programs, &mut results)
     } else {
         let args = if all { with_ignored_tests(&args) } else { args.clone() };
         programs::selected(with_env(command(&args)), &mut results)
@@ -155,7 +159,8 @@ fn command(args: &[String]) -> Command {
     test
 }
 
-/// How many skipped tests are named for each reason. The others are only counted.
+/// How many skipped tests are named for each reason. The others are only counted. What is left to CI is reported in
+/// few groups, which are all named.
 const MAX_NAMED_TESTS: usize = 3;
 
 /// The end of the output: what was not run, as each reason with its items below it.
@@ -177,9 +182,10 @@ fn summary(args: &[String], any_was_run: bool, skipped: &str) -> String {
         summary += " nothing";
     }
     for (why, what) in reasons {
-        let mut named: Vec<_> = what.iter().take(MAX_NAMED_TESTS).map(ToString::to_string).collect();
-        if what.len() > MAX_NAMED_TESTS {
-            named.push(format!("and {} more", what.len() - MAX_NAMED_TESTS));
+        let max_named = if why == ONLY_IN_CI { what.len() } else { MAX_NAMED_TESTS };
+        let mut named: Vec<_> = what.iter().take(max_named).map(ToString::to_string).collect();
+        if what.len() > max_named {
+            named.push(format!("and {} more", what.len() - max_named));
         }
         summary += &format!("\n  {why}:\n    {}", named.join("\n    "));
     }

@@ -4,12 +4,23 @@ mod hosts;
 mod package;
 mod readme;
 
-use std::path::Path;
 use std::process::{Command, Output};
 
+use gocore_etcd_release::paths::workspace;
 use gocore_etcd_tests::python::Python;
-use gocore_etcd_tests::skip::count_pytest;
+use gocore_etcd_tests::skip::{count_pytest, omits_long_part_outside_ci};
 use gocore_etcd_tests::{Etcd, omit_or_fail_in_ci};
+
+/// The files that repeat promises of the others: in the documents' programs, with random inputs, and beside
+/// python-etcd3.
+const REPETITIONS: [&str; 6] = [
+    "package/test_recipes.py",
+    "package/test_tutorial.py",
+    "config/test_config_class_property.py",
+    "config/test_config_spellings_property.py",
+    "config/test_config_write_property.py",
+    "etcd3_api/test_etcd3_original.py",
+];
 
 /// How many processes pytest uses, each with its own etcd. The tests mostly wait. It uses one if the tests of Rust run
 /// one at a time, as with `cargo xtask test --serial`.
@@ -25,14 +36,20 @@ fn pytest(python: &Python, place: &str) {
 /// As [`pytest`], for one folder of the workspace. The command starts Python.
 fn pytest_in(folder: &str, mut pytest: Command, place: &str) {
     let dir = tempfile::tempdir().expect("a directory");
-    let tests = Path::new(env!("CARGO_MANIFEST_DIR")).join("..").join(folder);
     pytest
         .current_dir(dir.path())
         .args(["-m", "pytest", "--color=no", "-rfEs", "--no-fold-skipped", "-n", processes()])
-        .arg(tests);
+        .arg(workspace().join(folder));
     pytest.env("ETCD_BIN", &Etcd::find().path);
-    let original = Python::with_original_etcd3().unwrap_or_else(|why| panic!("{why:#}"));
-    pytest.env("GOCORE_ETCD_ORIGINAL_ETCD3", original.path());
+    if omits_long_part_outside_ci("Python's recipes, tutorial, random settings and comparisons with python-etcd3") {
+        for file in REPETITIONS.map(|file| workspace().join("python/tests").join(file)) {
+            assert!(file.is_file(), "{}", file.display());
+            pytest.arg("--ignore").arg(file);
+        }
+    } else {
+        let original = Python::with_original_etcd3().unwrap_or_else(|why| panic!("{why:#}"));
+        pytest.env("GOCORE_ETCD_ORIGINAL_ETCD3", original.path());
+    }
     // pytest cuts its summary at the width of the terminal.
     pytest.env("COLUMNS", "400");
     // The skips are judged below, together with their place.

@@ -4,6 +4,7 @@ use std::fs;
 
 use etcd_client::{AlarmAction, AlarmType};
 use gocore_etcd_tests::python::Python;
+use gocore_etcd_tests::skip::skips_long_test_outside_ci;
 use gocore_etcd_tests::{Server, documents, needs};
 
 use crate::run_checked;
@@ -18,6 +19,9 @@ const WRITTEN: [&str; 4] = [
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_documents_programs_do_what_they_say() {
+    if skips_long_test_outside_ci("the documents' programs in Python") {
+        return;
+    }
     needs!(Python);
     let server = Server::plain().await;
     let endpoint = server.endpoint();

@@ -13,6 +13,9 @@ pub const REPORT_FILE_VARIABLE: &str = "GOCORE_ETCD_NOT_RUN";
 /// How a test begins the line about an attempt that has failed during a stall of the machine.
 pub const VOID_ATTEMPT: &str = "void attempt";
 
+/// The reason in the [`Report`] for what is left to CI.
+pub const ONLY_IN_CI: &str = "takes long; `CI=true` or `--all` runs it";
+
 /// Numbers of tests. A negative one corrects another count.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Totals {

@@ -35,7 +35,7 @@ const TESTS_THAT_RUN_ALONE: [(&str, &str); 4] = [
 ];
 
 /// The examples in the documentation. Cargo compiles them when they run.
-const DOCTESTS: &str = "--doc";
+pub(super) const DOCTESTS: &str = "--doc";
 /// What doctests print whenever they have a runner, here [`TIMEOUT_COMMAND`]. It needs no action, so it is not shown.
 const RUNNER_WARNING: &str = "WARNING: No rustdoc doctest environment variable provided";
 
@@ -49,20 +49,20 @@ pub(super) fn selected(test: Command, results: &mut Results) -> Result<()> {
 
 /// Builds everything, and then runs all tests: `at_a_time` programs in parallel. The output of each is printed when it has
 /// exited. They run without cargo, which would let each wait while a test of another one builds something. `with_env`
-/// gives a command the environment of the tests. `left_out` names a program that does not run.
+/// gives a command the environment of the tests. `left_out` names the programs that do not run.
 ///
 /// # Errors
 /// If the tests do not build, or one fails.
 pub(super) fn all(
     with_env: impl Fn(Command) -> Command + Sync,
     includes_ignored: bool,
-    left_out: Option<&str>,
+    left_out: &[&str],
     at_a_time: usize,
     results: &mut Results,
 ) -> Result<()> {
     let test = |arg: &str| command(&[arg.to_owned()]);
     let messages = build_and_collect_messages(&mut test("--no-run"), &[])?;
-    let mut programs: Vec<_> = messages.iter().filter_map(program).filter(|(name, _)| left_out != Some(name)).collect();
+    let mut programs: Vec<_> = messages.iter().filter_map(program).collect();
     if includes_ignored {
         for (name, program) in &mut programs {
             program.arg(INCLUDE_IGNORED);
@@ -78,6 +78,7 @@ pub(super) fn all(
         }
     }
     programs.push((DOCTESTS.to_owned(), test(DOCTESTS)));
+    programs.retain(|(name, _)| !left_out.contains(&name.as_str()));
     let built = DevBuild::from_cargo()?;
     let result = Mutex::new((Ok(()), results));
     let (total, next_number) = (programs.len(), AtomicUsize::new(1));

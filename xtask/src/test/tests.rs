@@ -1,4 +1,4 @@
-use super::{command, summary, with_ignored_tests};
+use super::{ONLY_IN_CI, command, summary, with_ignored_tests};
 
 const TESTS_RAN: bool = true;
 const NO_TEST_RAN: bool = false;
@@ -18,6 +18,12 @@ fn the_summary_is_short_however_much_was_not_run() {
         text,
         "not run:\n  takes long: run it with `--all`:\n    test 00\n    test 01\n    test 02\n    and 97 more"
     );
+}
+
+#[test]
+fn the_summary_names_all_that_is_left_to_ci() {
+    let skipped = ["a", "b", "c", "d"].map(|what| format!("{what}: {ONLY_IN_CI}\n")).concat();
+    assert_eq!(summary(&[], TESTS_RAN, &skipped), format!("not run:\n  {ONLY_IN_CI}:\n    a\n    b\n    c\n    d"));
 }
 
 #[test]
