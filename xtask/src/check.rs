@@ -2,10 +2,12 @@
 
 mod module_cycles;
 
+use std::path::Path;
 use std::process::Command;
 
 use anyhow::{Result, bail};
 use gocore_etcd_release::cargo::cargo;
+use gocore_etcd_release::go;
 use gocore_etcd_release::paths::workspace;
 use gocore_etcd_release::platform::{MACOS, add_target};
 use gocore_etcd_release::zig::Zig;
@@ -56,15 +58,11 @@ fn check_macos() -> Result<()> {
 
 /// Checks the test program for the Go package go-core/etcd, if Go is installed.
 fn check_go() -> Result<()> {
-    let go = |program: &str, args: &[&str]| {
-        let mut go = Command::new(program);
-        go.current_dir(workspace().join("tests/interop/go")).args(args);
-        go
-    };
-    let Ok(unformatted) = go("gofmt", &["-l", "."]).output() else { return Ok(()) };
+    const MODULE: &str = "tests/interop/go";
+    let Ok(unformatted) = go::command(Path::new("gofmt"), MODULE).args(["-l", "."]).output() else { return Ok(()) };
     match String::from_utf8_lossy(&unformatted.stdout).trim() {
-        "" => run_command(go("go", &["vet", "."])),
-        files => bail!("`gofmt -w` these in tests/interop/go: {files}"),
+        "" => run_go(MODULE, "vet", "."),
+        files => bail!("`gofmt -w` these in {MODULE}: {files}"),
     }
 }
 
@@ -73,7 +71,12 @@ fn check_workflows() -> Result<()> {
     if Command::new("go").arg("version").output().is_err() {
         return Ok(());
     }
-    let mut actionlint = Command::new("go");
-    actionlint.current_dir(workspace()).args(["run", ACTIONLINT]);
-    run_command(actionlint)
+    run_go(".", "run", ACTIONLINT)
+}
+
+/// With the flags of the tests' builds, so that Go compiles its standard library only once.
+fn run_go(module: &str, subcommand: &str, package: &str) -> Result<()> {
+    let mut command = go::command(Path::new("go"), module);
+    command.arg(subcommand).args(go::FLAGS).arg(package);
+    run_command(command)
 }
