@@ -1,5 +1,6 @@
 //! The change and error handlers of a Rust program.
 
+use std::any::Any;
 use std::error::Error as StdError;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
@@ -13,6 +14,13 @@ use common::error::{Error, panic_message, with_causes};
 
 /// None until a configuration without defaults is loaded, and after its reset.
 pub(super) type Active<T> = Option<Arc<T>>;
+/// The same inside the engine, which is then compiled once for all types of a program.
+pub(super) type AnyActive = Option<Arc<dyn Any + Send + Sync>>;
+
+/// A configuration that an engine for `T` has returned.
+pub(super) fn typed<T: Send + Sync + 'static>(active: AnyActive) -> Active<T> {
+    active.map(|active| active.downcast().expect("an engine has values of one type"))
+}
 pub(super) type ErrorHandler = Arc<dyn Fn(&Error) + Send + Sync>;
 type ChangeHandler<T> = Arc<dyn Fn(&T, &T) + Send + Sync>;
 
@@ -37,15 +45,15 @@ impl<T> Handlers<T> {
 /// Awaits a handler for each change, until the manager is reset. `failed` gets the change and the reason of each
 /// failure.
 pub(super) async fn run_async<T: Send + Sync + 'static, F>(
-    mut changes: Changes<Active<T>>,
+    mut changes: Changes<AnyActive>,
     initial: Active<T>,
     mut handler: impl FnMut(Arc<T>, Arc<T>) -> F,
-    failed: impl Fn(&[LazyDocument<Active<T>>; 2], &str),
+    failed: impl Fn(&[LazyDocument<AnyActive>; 2], &str),
 ) where
     F: Future<Output = Result<(), Box<dyn StdError + Send + Sync>>>,
 {
     while let Some(change) = changes.next().await {
-        let (Some(old), Some(new)) = (change.old.clone().or(initial.clone()), change.new.clone()) else { continue };
+        let (Some(old), Some(new)) = (typed(change.old).or(initial.clone()), typed(change.new)) else { continue };
         let why = match AssertUnwindSafe(async { handler(old, new).await }).catch_unwind().await {
             Ok(Ok(())) => continue,
             Ok(Err(error)) => with_causes(&*error),
