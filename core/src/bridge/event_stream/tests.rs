@@ -1,5 +1,6 @@
 use std::sync::Arc;
 use std::sync::mpsc::{Receiver, channel};
+use std::task::Poll;
 use std::time::Duration;
 
 use futures_util::stream::{self, StreamExt};
@@ -262,4 +263,21 @@ fn a_consumer_that_waits_in_two_ways_gets_everything() {
     assert_gets_everything(20_000, |events| {
         !events.wait_timeout(Duration::from_micros(10)) && events.request_notification()
     });
+}
+
+#[tokio::test]
+async fn other_tasks_run_while_a_source_pauses() {
+    let other_task = tokio::spawn(async {});
+    let mut polls = 0;
+    let source = stream::poll_fn(move |cx| {
+        polls += 1;
+        if other_task.is_finished() || polls == 1000 {
+            return Poll::Ready(Some(Ok(u32::from(other_task.is_finished()))));
+        }
+        cx.waker().wake_by_ref();
+        Poll::Pending
+    });
+    let events = EventStream::new(&runtime(), "test", source);
+    events.ready().await;
+    assert_eq!(values(events.take(1)).0, [1]);
 }
