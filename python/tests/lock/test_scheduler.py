@@ -3,6 +3,7 @@
 import asyncio
 import contextvars
 import gc
+import pickle
 import sys
 import threading
 
@@ -22,6 +23,17 @@ def jobs():
 
 def states(client):
     return {job.name: job.state for job in client.jobs()}
+
+
+def write_report(run):
+    run.put("report", b"done")
+
+
+def test_a_pickled_scheduler_runs_its_jobs(jobs, client):
+    jobs.job("report", every=LONG)(write_report)
+    with pickle.loads(pickle.dumps(jobs)).running(client, wait=WAIT_TIMEOUT):
+        client.run_job("report", timeout=WAIT_TIMEOUT)
+    assert client.kv.get("report").value == b"done"
 
 
 def test_the_function_stays_as_it_is_and_a_test_can_give_it_a_run(jobs, client):
