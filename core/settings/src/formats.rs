@@ -1,4 +1,4 @@
-//! The formats of settings, each with its reader, writer and editor. No I/O.
+//! The formats of settings, each with its reader and writer. JSON is edited by the editor of YAML. No I/O.
 //!
 //! This file has what they share, and `align` matches the items of a list for their editors. `json` and `toml` ask
 //! `yaml` what the text of a number means, because that text may be stored in etcd, where it is read as YAML.

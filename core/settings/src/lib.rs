@@ -1,7 +1,6 @@
 //! The settings of `gocore-etcd-core`: documents, their files, and the manager that merges them into a program's
-//! settings. Programs depend on that crate, which has this one's re-exports and `duration` as
-//! `gocore_etcd_core::config`, and adds the source in etcd. The other modules are internal, and can change in any
-//! release.
+//! settings. Programs depend on that crate. Its module `config` has the types that are re-exported here, the module
+//! `duration`, and the source in etcd. The other modules are internal, and can change in any release.
 //!
 //! Nothing here knows etcd's protocol. Start with [`Source`], which loads and saves a [`Document`], and then follow a
 //! change as below.
@@ -48,7 +47,7 @@
 //!
 //! # Reads and writes
 //! A read (`Engine::read`) takes the place of steps 1 and 2. `engine/loading.rs` reads the environment variables, whose
-//! names come from the defaults (`fields/environment.rs`) or from serde (`fields/variables.rs`). Then it loads all
+//! names come from the defaults (`fields/environment.rs`) or from serde (`fields/search.rs`). Then it loads all
 //! sources at once, and fails if a required one has never answered. `layers/source_state.rs` ignores a load that a
 //! newer document has overtaken.
 //!
