@@ -160,6 +160,14 @@ async fn logins_that_keep_timing_out_cause_a_warning() {
 }
 
 #[tokio::test]
+async fn a_probe_that_etcd_ends_with_its_own_timeout_names_the_missing_quorum() {
+    let config = serve(|method| (method == "Range").then_some((200, Some((14, "etcdserver: request timed out")))));
+    let (transport, _tasks) = connect(&config.await).await;
+    let cause = gocore_etcd_tests::eventually(TIMEOUT, "it is probed", async || transport.why_unavailable()).await;
+    assert!(cause.contains("no quorum: etcdserver: request timed out"), "{cause}");
+}
+
+#[tokio::test]
 async fn a_lookup_that_hangs_is_named() {
     let (transport, _tasks) = connect(&serve(|_| None).await).await;
     // The endpoint's task has not run yet, and nothing will look this address up.
