@@ -211,6 +211,7 @@ pub const REGRESSIONS: &[(&str, u64, &str)] = &[
     ("addresses", 7710, "the token expired while a load balancer kept choosing a member without a quorum"),
     ("watch", 145_900, "the age did not include changes that were discarded before the consumer took them"),
     ("services", 1_800_141, "all watches followed the renewals that had borrowed a connection at another member"),
+    ("services", 5_100_273, "the bound lacked the progress requests of watches that had followed the renewals"),
     ("loss", 11_948, "the check took a lock that was acquired before a suspend for one that was acquired after it"),
     ("loss", 17_197, "logins were checked on a path whose round trip was longer than the life of a token"),
     ("outage", 1099, "a stream from the last moments of an outage was awaited until the lease had expired"),

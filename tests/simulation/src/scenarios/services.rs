@@ -14,9 +14,11 @@ use crate::{log, random, trace};
 const NAME: &str = "billing";
 /// A new instance grants a lease, writes its key and watches it.
 const FIRST_REQUESTS: u64 = 3;
-/// How many requests an instance may need to register again: to grant a lease, to write its key, and to watch it,
-/// perhaps after a snapshot.
+/// How many requests an instance may need to register again: to grant a lease, to write its key, and to watch it. The
+/// fourth is a snapshot, or a second watch if the first was not at the member that now gets the renewals.
 const REQUESTS_TO_REGISTER: u64 = 4;
+/// Each group of resumed watches that etcd confirms is followed by a progress request.
+const INSTANCES_PER_PROGRESS_REQUEST: u64 = 10;
 /// How many requests a lock may need: to write its key, again if the auth token had expired, and to watch it.
 const REQUESTS_TO_LOCK: u64 = 3;
 /// How many requests an instance may need to deregister: to revoke its lease, again if the auth token had expired, and
@@ -77,7 +79,8 @@ pub(super) async fn run(world: World) {
     }
     let requests = count.without_allowed_probes().saturating_sub(held_back);
     trace!("all are back after {:.1?} and {requests} requests", since.elapsed());
-    if requests > REQUESTS_TO_REGISTER * instances as u64 + OTHER_REQUESTS {
+    let progress_requests = instances as u64 / INSTANCES_PER_PROGRESS_REQUEST;
+    if requests > REQUESTS_TO_REGISTER * instances as u64 + progress_requests + OTHER_REQUESTS {
         report_violation(format!("{instances} instances needed {requests} requests to register again"));
     }
     let count = RequestCount::start();
