@@ -126,7 +126,8 @@ async fn start(
     let address = client.address().to_string();
     let command = [etcd.as_os_str().to_owned()].into_iter().chain(flags.into_iter().map(OsString::from)).collect();
     let variables = env_var_names("ETCD_").map(|name| (name, None)).collect();
-    server.start(Program { command, variables, log: Some(directory.join(LOG_FILE)) }, None).await?;
+    let log = Some(directory.join(LOG_FILE));
+    server.start(Program { command, variables, log, is_detached: true }, None).await?;
     let deadline = Instant::now() + START_TIMEOUT;
     let answers = async {
         while Client::connect(ClientConfig::new([address.as_str()])).await.is_err() {
@@ -164,7 +165,7 @@ async fn with_command(
     // The inherited users, passwords, certificates and other settings of a connection are for another etcd.
     let removed = env_var_names("ETCDCTL_").chain(["GOCORE_ETCD_PASSWORD_FILE".to_owned()]).map(|name| (name, None));
     let variables = removed.chain([("ETCDCTL_ENDPOINTS".to_owned(), Some(address.to_owned()))]).collect();
-    let program = Program { command, variables, log: None };
+    let program = Program { command, variables, ..Program::default() };
     let result = tokio::select! {
         outcome = supervisor.run(program, async {}) => outcome.map(Outcome::exit_code),
         end = server.wait() => Err(end.err().unwrap_or_else(|| server_failure("it has exited, so the command was terminated"))),

@@ -156,3 +156,13 @@ async fn a_wrong_schedule_or_a_missing_command_ends_it() {
     assert_eq!(shell.run(&["schedule", "a", "--every", "100ms", "--", "/missing"]).await.code, 127);
     assert_eq!(last_run(&shell).await.state, JobState::Failed);
 }
+
+#[tokio::test]
+async fn a_command_may_signal_its_own_process_group() {
+    let shell = Shell::open().await;
+    let _host = host(&shell, &RARELY, "trap '' TERM; kill 0").await;
+    for attempt in 1..=2 {
+        let run = shell.run(&["jobs", "--run", "a", "--wait", "--json"]).await.json();
+        assert_eq!(json!([run["attempt"], run["state"]]), json!([attempt, "succeeded"]));
+    }
+}
