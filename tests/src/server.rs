@@ -16,7 +16,7 @@ use std::sync::atomic::{AtomicBool, AtomicU32, Ordering::Relaxed};
 use std::thread;
 use std::time::Duration;
 
-use etcd_client::{Certificate, Client, ConnectOptions, Identity, TlsOptions};
+use etcd_client::{AlarmAction, AlarmType, Certificate, Client, ConnectOptions, Identity, TlsOptions};
 use tempfile::TempDir;
 use tokio::time::{Instant, sleep};
 
@@ -196,6 +196,14 @@ impl Server {
     pub async fn client(&self) -> Client {
         let root = self.options.auth.as_ref().map(|auth| ("root", auth.root_password.as_str()));
         self.connect(root).await
+    }
+
+    /// Makes the server refuse writes as it does when its database is full.
+    ///
+    /// # Panics
+    /// If it does not answer.
+    pub async fn raise_full_database_alarm(&self) {
+        self.client().await.alarm(AlarmAction::Activate, AlarmType::Nospace, None).await.expect("etcd is full");
     }
 
     /// Like [`client`](Server::client), as another user or without one.

@@ -97,3 +97,16 @@ async fn a_check_that_fails_prints_json_with_every_endpoint() {
     assert_eq!([&report["endpoints"][0]["endpoint"], &report["endpoints"][1]["endpoint"]], [&first, &second]);
     assert!(report["endpoints"][1]["problems"][0].is_string(), "{report}");
 }
+
+#[tokio::test]
+async fn once_ends_and_names_the_cause_if_the_database_has_become_full() {
+    let shell = Shell::with_own_server().await.with_env("ETCDCTL_COMMAND_TIMEOUT", "2s");
+    let script = "trap 'exit 0' USR1; echo $$; while :; do sleep 0.05; done";
+    let mut job = shell.start(&["once", "a", "--due", "60", "--ttl", "5s", "--", "sh", "-c", script]);
+    let command = job.line().await.parse().unwrap();
+    shell.server.raise_full_database_alarm().await;
+    Job::signal(command, libc::SIGUSR1);
+    job.stderr_line_with("database space exceeded").await;
+    job.stderr_line_with("may not be recorded").await;
+    assert_eq!(job.exited().await.code(), Some(0));
+}

@@ -4,7 +4,6 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::Duration;
 
-use etcd_client::{AlarmAction, AlarmType};
 use gocore_etcd_core::JobState;
 use gocore_etcd_tests::fixtures::client_of;
 use gocore_etcd_tests::needs;
@@ -45,7 +44,7 @@ async fn coroutines_and_futures_of_asio_wait_for_calls_and_throw_their_errors() 
         assert_eq!(run(program.clone(), vec![server.endpoint()]).await.stdout, b"the report is written\n");
     }
     assert_eq!(value(&server, "/go-core/config/reports/edition").await, Some(programs.len().to_string()));
-    server.client().await.alarm(AlarmAction::Activate, AlarmType::Nospace, None).await.expect("etcd is full");
+    server.raise_full_database_alarm().await;
     let output = tokio::process::Command::new(&programs[0]).arg(server.endpoint()).output().await.expect("it runs");
     assert_eq!(output.status.code(), Some(1), "{output:?}");
     assert!(String::from_utf8_lossy(&output.stderr).contains("resource exhausted"), "{output:?}");

@@ -5,7 +5,6 @@ use std::path::PathBuf;
 use std::process::Command;
 use std::time::{Duration, Instant};
 
-use etcd_client::{AlarmAction, AlarmType};
 use gocore_etcd_core::{Client, JobState};
 use gocore_etcd_tests::fixtures::client_of;
 use gocore_etcd_tests::skip::skips_long_test_outside_ci;
@@ -75,7 +74,7 @@ async fn the_first_program_and_the_event_loop_do_their_writes_and_fail_if_etcd_r
     let output = run(event_loop.clone(), vec![server.endpoint()]).await;
     assert!(output.stdout.starts_with(b"written at revision "), "{output:?}");
 
-    server.client().await.alarm(AlarmAction::Activate, AlarmType::Nospace, None).await.expect("etcd is full");
+    server.raise_full_database_alarm().await;
     for program in [first, event_loop] {
         let output = tokio::process::Command::new(program).arg(server.endpoint()).output().await.expect("it runs");
         assert_eq!(output.status.code(), Some(1), "{output:?}");

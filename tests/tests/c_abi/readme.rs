@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 use std::process::Command;
 
-use etcd_client::{AlarmAction, AlarmType, GetOptions};
+use etcd_client::GetOptions;
 use gocore_etcd_tests::documents::Block;
 use gocore_etcd_tests::{Server, documents};
 
@@ -59,7 +59,7 @@ async fn the_documents_programs_compile_without_a_warning_and_do_what_they_say()
 #[tokio::test(flavor = "multi_thread")]
 async fn the_first_programs_print_the_error_and_fail_if_etcd_refuses_their_writes() {
     let server = Server::plain().await;
-    server.client().await.alarm(AlarmAction::Activate, AlarmType::Nospace, None).await.expect("etcd is full");
+    server.raise_full_database_alarm().await;
     for language in ["c"].into_iter().chain(runs_cplusplus_examples().then_some("cpp")) {
         let blocks = documents::blocks_of("docs/getting-started.md", language);
         let program = blocks.into_iter().find(|block| block.runs).expect("a program");

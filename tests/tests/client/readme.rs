@@ -2,7 +2,6 @@
 
 use std::sync::OnceLock;
 
-use etcd_client::{AlarmAction, AlarmType};
 use gocore_etcd_core::ErrorKind;
 use gocore_etcd_tests::Server;
 
@@ -31,6 +30,6 @@ async fn the_first_program_locks_registers_and_saves_and_fails_if_etcd_refuses_t
         assert_eq!(left.count(), 0, "{key}: it has released everything");
     }
 
-    server.client().await.alarm(AlarmAction::Activate, AlarmType::Nospace, None).await.expect("etcd is full");
+    server.raise_full_database_alarm().await;
     assert_eq!(billing().await.expect_err("refused").kind(), ErrorKind::ResourceExhausted);
 }

@@ -231,7 +231,7 @@ async fn a_full_database_stops_no_start_and_a_result_is_recorded_after_it() {
 
     alarm(AlarmAction::Activate).await;
     drop(work);
-    log.until(WAIT_TIMEOUT, &["recording a result failed"]).await;
+    log.until(WAIT_TIMEOUT, &["once etcd has room", "database space exceeded"]).await;
     alarm(AlarmAction::Deactivate).await;
     let _next = host.next().await;
     until_states(&client, &[Running, Succeeded]).await;
@@ -251,4 +251,46 @@ async fn jobs_that_only_wait_cause_no_error_and_no_warning_at_a_close_in_an_outa
     ours.close().await.expect("close");
     host.until_returned().await;
     assert_eq!(log.lines(&["job"]), [""; 0]);
+}
+
+#[tokio::test]
+async fn close_at_a_full_database_gives_up_a_result_and_releases_the_other_locks() {
+    let server = Server::plain().await;
+    let (ours, other, log) = (client_of(&server).await, client_of(&server).await, Log::capture(WARNINGS));
+    let _lock = ours.lock("other", Duration::from_secs(600)).await.expect("lock");
+    let mut host = Host::start(&ours, every(SHORT));
+    let work = host.next().await;
+    server.raise_full_database_alarm().await;
+    drop(work);
+    log.until(WAIT_TIMEOUT, &["once etcd has room"]).await;
+    let overruns = log.lines(&["still in progress"]);
+    assert!(host.is_quiet().await);
+    assert_eq!(log.lines(&["still in progress"]), overruns);
+    ours.close().await.expect("close");
+    assert!(other.contenders("other").await.expect("contenders").is_empty());
+    assert_eq!(log.lines(&["may not be recorded", "database space exceeded"]).len(), 1, "{}", log.text());
+}
+
+#[tokio::test]
+async fn an_unanswered_grant_for_the_key_of_a_host_does_not_make_close_fail() {
+    let server = Server::plain().await;
+    let proxy = Proxy::start(server.address());
+    let (ours, mut etcd) = (client([proxy.endpoint()]).await, server.client().await);
+    proxy.hold_responses();
+    let _host = Host::start(&ours, every(LONG));
+    let is_granted = async || (!etcd.leases().await.expect("leases").leases().is_empty()).then_some(());
+    eventually(WAIT_TIMEOUT, "the lease is granted", is_granted).await;
+    ours.close().await.expect("close");
+}
+
+#[tokio::test]
+async fn after_its_time_limit_a_run_keeps_the_lock_until_its_last_clone_is_dropped() {
+    let server = Server::plain().await;
+    let client = client_of(&server).await;
+    let mut host = Host::start(&client, every(SHORT).time_limit(SHORT));
+    let work = host.next().await;
+    until_states(&client, &[Failed]).await;
+    assert!(host.is_quiet().await && is_locked(&client).await);
+    drop(work);
+    host.next().await;
 }

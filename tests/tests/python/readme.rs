@@ -2,7 +2,6 @@
 
 use std::fs;
 
-use etcd_client::{AlarmAction, AlarmType};
 use gocore_etcd_tests::python::Python;
 use gocore_etcd_tests::skip::skips_long_test_outside_ci;
 use gocore_etcd_tests::{Server, documents, needs};
@@ -60,7 +59,7 @@ async fn the_documents_programs_do_what_they_say() {
 async fn the_first_program_prints_the_error_and_fails_if_etcd_refuses_its_writes() {
     needs!(Python);
     let server = Server::plain().await;
-    server.client().await.alarm(AlarmAction::Activate, AlarmType::Nospace, None).await.expect("etcd is full");
+    server.raise_full_database_alarm().await;
     let python = Python::with_package().unwrap_or_else(|why| panic!("{why:#}"));
     for page in ["README.md", "docs/getting-started.md"] {
         let code = documents::blocks_of(page, "python")[0].code.replace("127.0.0.1:2379", &server.endpoint());

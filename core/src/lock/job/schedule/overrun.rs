@@ -4,6 +4,7 @@ use std::sync::atomic::{AtomicU32, Ordering};
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
+use futures_util::future::join;
 use tokio::time::sleep;
 
 use super::due_times::DueTimes;
@@ -33,10 +34,11 @@ impl Overruns {
     ) -> impl Future<Output = ()> + Send + 'static + use<> {
         let (owner, run, started) = (run.owner().handle(), Arc::downgrade(run), now());
         async move {
+            let watching = join(self.enforce_time_limit(&run), self.warn_of_outlasting(&run, started, &roster));
             tokio::select! {
                 biased;
                 () = owner.gone() => {}
-                _ = async { tokio::join!(self.enforce_time_limit(run), self.warn_of_outlasting(started, &roster)) } => {}
+                _ = watching => {}
             }
             if now() < self.times.next_after(started) {
                 self.most_outlasted.store(0, Ordering::Relaxed);
@@ -44,7 +46,7 @@ impl Overruns {
         }
     }
 
-    async fn enforce_time_limit(&self, run: Weak<Run>) {
+    async fn enforce_time_limit(&self, run: &Weak<Run>) {
         let Some(limit) = self.time_limit else { return };
         sleep(limit).await;
         if let Some(run) = run.upgrade() {
@@ -53,12 +55,16 @@ impl Overruns {
     }
 
     /// Warns when the run has outlasted 1, 2, 4, … due times. A job that is always slow only warns when it gets slower.
-    async fn warn_of_outlasting(&self, started: u64, roster: &JobRoster) {
+    async fn warn_of_outlasting(&self, run: &Weak<Run>, started: u64, roster: &JobRoster) {
         let mut due = started;
         for due_times in 1..u32::MAX {
             // A clock that is set far ahead counts as one due time.
             due = self.times.next_after(due.max(now()));
             roster.clock.sleep_between(0, due).await;
+            // The lock may only be kept for the result, as at a full database.
+            if run.upgrade().is_none_or(|run| run.has_work_ended()) {
+                return;
+            }
             if due_times.is_power_of_two() && self.most_outlasted.fetch_max(due_times, Ordering::Relaxed) < due_times {
                 let job = self.job.as_str();
                 tracing::warn!(
