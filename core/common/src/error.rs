@@ -127,12 +127,17 @@ pub fn panic_message(panic: &(dyn std::any::Any + Send)) -> &str {
     text.unwrap_or("no message")
 }
 
-/// The message of a program's error, followed by those of its sources that it does not quote.
+/// The message of a program's error, followed by those of its sources that it does not quote. One with a password is
+/// masked: the program may have wrapped it for that reason.
 pub fn with_causes(error: &(dyn StdError + 'static)) -> String {
     /// An error may be its own source.
     const MAX_CAUSES: usize = 16;
     let causes = std::iter::successors(error.source(), |cause| (*cause).source()).take(MAX_CAUSES);
-    let add = |text: String, cause: String| if text.contains(&cause) { text } else { format!("{text}: {cause}") };
+    let add = |text: String, cause: String| match cause {
+        _ if text.contains(&cause) => text,
+        _ if crate::secrets::contains_password(&cause) => format!("{text}: ***"),
+        _ => format!("{text}: {cause}"),
+    };
     causes.map(ToString::to_string).fold(error.to_string(), add)
 }
 

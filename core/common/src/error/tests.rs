@@ -28,6 +28,8 @@ fn the_causes_of_an_error_follow_its_message_unless_it_quotes_them() {
     }
     let error = Context("no report", Box::new(Context("cannot write: no disk", "no disk".into())));
     assert_eq!(with_causes(&error), "no report: cannot write: no disk");
+    let error = Context("no report", "cannot connect to postgres://shop:hunter2@db/shop".into());
+    assert_eq!(with_causes(&error), "no report: ***");
 }
 
 #[test]
