@@ -276,6 +276,14 @@ static void test_only_the_programs_validator_ends_with_its_manager(etcd::Config 
     CHECK(is_stored("1s", {}));
     CHECK(!is_stored("soon", {}));
     CHECK(!is_stored("2s", [](const Shop &) { return ""; }));
+
+    // The function of an update may use the manager's owner, which is gone too.
+    std::optional<etcd::Error> result;
+    const auto ended = [&](const etcd::Error &error) { result = error; };
+    Manager::create(settings).update_async([](Shop &) { CHECK(false); }, {}, ended);
+    while (!result)
+        client.dispatch(0, 60s);
+    CHECK(says(*result, "was destroyed"));
 }
 
 int main(int argc, char **argv)
