@@ -70,6 +70,40 @@ def test_a_variable_is_above_stored_values_in_any_order(monkeypatch, order):
     assert manager_of(class_with(order), "host: stored").read().host == "variable"
 
 
+@pytest.mark.parametrize("order", ["env init toml", "env toml init", "toml env init"])
+def test_a_variable_that_the_class_prefers_to_its_arguments_needs_no_option(monkeypatch, order):
+    monkeypatch.setenv("OWN_HOST", "variable")
+    assert manager_of(class_with(order), "host: stored", class_environment=False).read().host == "variable"
+
+
+def test_only_read_and_writes_read_the_file_of_a_class_again(client, until):
+    source = client.config_source("shop")
+    manager = config.Manager("shop", class_with("init env toml"), source=source, class_environment=True)
+    manager.start_watch()
+    Path("own.toml").write_text("POOL = 6")
+    source.save({"host": "stored"})
+    until(lambda: manager.get().host == "stored")
+    assert (manager.get().pool, manager.get().region) == (5, "eu")
+    manager.stop_watch()
+    assert manager.read().pool == 6
+
+
+@pytest.mark.parametrize("class_environment", [False, True])
+def test_set_of_a_section_stores_the_values_of_the_file_of_a_class_but_not_its_secrets(class_environment):
+    class Database(pydantic.BaseModel):
+        hosts: list[str] = []
+        pool: int = 0
+        password: str = ""
+
+    class Settings(class_with("init env toml")):
+        db: Database = Database()
+
+    Path("own.toml").write_text('db = {hosts = ["a"], pool = 5, password = "hush"}')
+    manager = manager_of(Settings, class_environment=class_environment)
+    manager.set("db", manager.read().db.model_copy(update={"hosts": ["a", "b"]}))
+    assert FileSource("shop.yaml").load().nested() == {"db": {"hosts": ["a", "b"], "pool": 5}}
+
+
 @pytest.mark.parametrize("order", ["toml init", "env toml"])
 def test_a_class_inside_another_prefers_stored_values_to_its_file(order):
     section = class_with(order)
@@ -149,3 +183,15 @@ def test_a_variable_of_one_word_in_a_section_stays_a_default(monkeypatch, caplog
     assert read.db.model_dump() == {"user": "a", "api_key": "variable", "password": "variable"}
     [warning] = caplog.messages
     assert warning.startswith("db.user: the stored value hides a variable of one word")
+
+
+def test_an_alias_of_one_word_in_a_section_with_a_prefix_is_above_stored_values(monkeypatch):
+    monkeypatch.setenv("PORT", "8080")
+
+    class Server(BaseSettings, env_prefix="SERVER_"):
+        port: int = pydantic.Field(8000, validation_alias="PORT")
+
+    class Settings(BaseSettings, env_prefix="SHOP_"):
+        server: Server = pydantic.Field(default_factory=Server)
+
+    assert manager_of(Settings, "server: {port: 8000}").read().server.port == 8080

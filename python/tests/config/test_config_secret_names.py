@@ -3,7 +3,8 @@
 import json
 import logging
 import queue
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass, field, make_dataclass, replace
+from typing import Any
 
 import pytest
 
@@ -76,6 +77,39 @@ def test_a_dict_gets_no_string_for_a_value_without_a_default(mount, caplog, monk
     stored = {"features": {"dark": False}}
     assert mount({"features": {}}, {}, stored, environment=True).read() == stored
     assert "SHOP_FEATURES_DARK" in caplog.text
+
+
+@pytest.mark.parametrize("kind", [dict, dict[str, Any]])
+def test_a_map_of_any_values_gets_no_string_for_an_entry_without_a_default(mount, caplog, monkeypatch, kind):
+    monkeypatch.setenv("SHOP_FEATURES_DARK", "false")
+    cls = make_dataclass("Untyped", [("features", kind, field(default_factory=dict))])
+    assert mount(cls, {}, {"features": {"dark": False}}, environment=True).read().features == {"dark": False}
+    assert "SHOP_FEATURES_DARK" in caplog.text
+
+
+@pytest.mark.parametrize("name", ["db/password", "shop/db.password", "shop_db_password", "dbPassword.txt"])
+def test_a_setting_keeps_the_path_of_a_file_whose_name_fits_it(mount, caplog, tmp_path, name):
+    path = str(tmp_path / "secrets" / name)
+    manager = mount(Shop, {name: "hush"}, {"db": {"password": path}})
+    assert manager.read().db.password == path
+    assert manager.set("db", replace(manager.get().db, host="a")).db == Database("a", path)
+    assert mount({"db": {"password": path}}, {}).read() == {"db": {"password": path}}
+    section = make_dataclass("Section", [("password", str, path)])
+    cls = make_dataclass("WithDefault", [("db", section, field(default_factory=section))])
+    assert mount(cls, {}).read().db.password == path
+    assert mount(Shop, {}, {"db": {"password": f"/elsewhere/{name}"}}).read().db.password == "hush"
+    assert caplog.messages == []
+
+
+def test_a_file_with_exactly_the_name_of_a_setting_replaces_its_own_path(mount, tmp_path):
+    stored = {"db": {"password": str(tmp_path / "secrets/db_password")}}
+    assert mount(Shop, {"db_password": "hush"}, stored).read().db.password == "hush"
+
+
+def test_the_extension_of_a_file_with_the_name_of_the_program_is_no_setting(mount, caplog):
+    files = {"shop.env": "TOKEN=hush", "shop.db.password": "real"}
+    assert mount({"env": "prod", **DEFAULTS}, files).read() == {"env": "prod", "api_key": "", "db": {"password": "real"}}
+    assert caplog.messages == []
 
 
 def test_a_name_without_the_prefix_adds_an_entry_only_if_it_marks_the_key(mount, caplog, monkeypatch):
@@ -173,6 +207,20 @@ def test_writes_leave_comments_and_names_that_are_switched_off(mount, caplog, tm
     assert all(line in (tmp_path / "shop.json").read_text() for line in kept)
     [warning] = caplog.messages
     assert warning.startswith('["_db", "_debug"] set nothing')
+
+
+def test_set_of_a_changed_copy_leaves_names_that_are_switched_off(mount, tmp_path):
+    def stored():
+        return json.loads((tmp_path / "shop.json").read_text())
+
+    before = {"db": {"_host": "old", "host": "a"}, "docs": [{"_id": 5, "id": 2}]}
+    typed = mount(Shop, {}, before)
+    typed.set("db", replace(typed.read().db, host="b"))
+    assert stored()["db"] == {"_host": "old", "host": "b", "password": "dev"}
+    plain = mount({"db": {"host": ""}, "docs": [{"id": 1}]}, {}, before)
+    plain.set("db", plain.read()["db"] | {"host": "b"})
+    plain.set("docs", [*plain.get()["docs"], {"id": 9}])
+    assert stored() == {"db": {"_host": "old", "host": "b"}, "docs": [{"_id": 5, "id": 2}, {"id": 9}]}
 
 
 def test_a_write_to_etcd_leaves_a_name_that_is_switched_off(client):

@@ -44,3 +44,15 @@ def test_del_and_pop_on_the_argument_remove_it_at_any_depth(tmp_path):
     config.Manager("shop", DEFAULTS, source=base).update(change)
     expected = {"post": {"a": 1}, "db": {"port": 2}, "flags": {"a": True}, "users": [{"name": "ann"}]}
     assert base.load().nested() == expected
+
+
+@pytest.mark.parametrize("defaults", [DEFAULTS, {}])
+def test_an_item_that_is_taken_out_of_the_argument_is_not_mistaken_for_a_new_one(tmp_path, defaults):
+    def change(settings):
+        settings["users"].pop(0)
+        settings["users"].append({"name": "cy"})
+
+    base = FileSource(tmp_path, "shop")
+    base.save({"users": [{"name": "ann", "admin": True}, {"name": "bob", "team": "a"}]})
+    config.Manager("shop", defaults, source=base).update(change)
+    assert base.load().nested() == {"users": [{"name": "bob", "team": "a"}, {"name": "cy"}]}

@@ -103,7 +103,7 @@ impl Secrets {
         let has_no_field = files.is_empty();
         let texts = files.into_iter().map(|(name, file)| (name, file.text));
         let texts: BTreeMap<_, _> = texts.filter(|(_, text)| !text.is_empty()).collect();
-        let mut values = fields.read(&texts).map_err(|(name, why)| malformed(state, name, &why))?;
+        let mut values = fields.read(&state.file, &texts).map_err(|(name, why)| malformed(state, name, &why))?;
         let is_file = |it: &&UnreadName| matches!(it.why, Unread::OtherFile | Unread::MaybeEntryOf(_));
         let unused: BTreeSet<_> = unread.iter().filter(is_file).map(|it| it.name.clone()).collect();
         unread.extend_from_slice(values.unread_names());

@@ -113,3 +113,55 @@ async fn a_renewal_does_not_wait_for_the_reads_of_all_managers() {
         read.await.unwrap().unwrap();
     }
 }
+
+#[tokio::test]
+async fn a_secret_without_a_default_gets_the_form_that_a_tagged_enum_or_a_flatten_needs() {
+    #[derive(Debug, Default, PartialEq, Serialize, Deserialize)]
+    #[serde(tag = "type")]
+    enum Cache {
+        #[default]
+        Memory,
+        Redis {
+            port: u16,
+            tls: bool,
+            password: String,
+        },
+    }
+    #[derive(Default, Serialize, Deserialize)]
+    struct Shop {
+        cache: Cache,
+    }
+    let (folder, secrets) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
+    std::fs::write(folder.path().join("shop.yaml"), "cache: {type: Redis}").unwrap();
+    for (name, text) in [("cache__port", "6380"), ("cache__tls", "true"), ("cache__password", "1234")] {
+        std::fs::write(secrets.path().join(name), text).unwrap();
+    }
+    let overlay = FileSource::secrets(secrets.path());
+    let manager = Manager::new("shop", Shop::default()).path(folder.path()).overlay(overlay);
+    let expected = Cache::Redis { port: 6380, tls: true, password: "1234".to_owned() };
+    assert_eq!(manager.read().await.unwrap().cache, expected);
+}
+
+#[tokio::test]
+async fn update_changes_an_item_with_a_stored_field_that_its_type_reads_but_skips() {
+    #[derive(Clone, Default, Serialize, Deserialize)]
+    #[serde(default)]
+    struct Backend {
+        weight: u32,
+        #[serde(skip_serializing_if = "Vec::is_empty")]
+        tags: Vec<String>,
+    }
+    #[derive(Default, Serialize, Deserialize)]
+    struct Shop {
+        backends: Vec<Backend>,
+    }
+    let folder = tempfile::tempdir().unwrap();
+    let file = folder.path().join("shop.yaml");
+    let manager = Manager::new("shop", Shop::default()).path(&file);
+    let heavier = |shop: &Shop| Shop { backends: vec![Backend { weight: 9, ..shop.backends[0].clone() }] };
+    std::fs::write(&file, "backends: [{weight: 1, tags: []}]").unwrap();
+    manager.update(heavier).await.unwrap();
+    assert!(std::fs::read_to_string(&file).unwrap().contains("{weight: 9, tags: []}"));
+    std::fs::write(&file, "backends: [{weight: 1, admin: true}]").unwrap();
+    assert!(manager.update(heavier).await.is_err());
+}

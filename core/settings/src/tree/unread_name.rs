@@ -1,5 +1,7 @@
 //! What a layer of variables or of secrets notes about the names that set nothing, or may not. No I/O.
 
+use std::path::PathBuf;
+
 /// A variable, or an entry of a directory of secrets.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct UnreadName {
@@ -19,6 +21,8 @@ pub(crate) enum Unread {
     MaybeEntryOf(Vec<String>),
     /// Its value is in the layer, but applies only if another layer has the entry of a map with these keys.
     UnlessEntryExists(Vec<String>),
+    /// Its value is in the layer, but does not apply if another layer has the `path` of this file at these keys.
+    IfOpenedByProgram { keys: Vec<String>, path: PathBuf },
     /// It has the name of a setting, but is this instead of a file.
     NoFile(&'static str),
 }

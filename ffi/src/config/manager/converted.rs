@@ -6,6 +6,7 @@ use std::sync::Arc;
 use gocore_etcd_core::Document;
 use settings::document::DocumentExt;
 use settings::manager::Candidate;
+use settings::tree::raw_value::{Entries, RawValue};
 
 use super::fields::{Filled, Table};
 use crate::config::json::json;
@@ -71,5 +72,17 @@ fn fill_written(table: &Table, written: &Document, merged: &Document) -> Result<
             value.keep_source_text_of(stored);
         }
     }
+    add_missing(&mut entries, &merged.entries);
     Filled::new(table, &entries)
+}
+
+/// After `set_before`, an update may give only the members that it changes.
+fn add_missing(written: &mut Entries, merged: &Entries) {
+    for (key, value) in merged {
+        match (written.get_mut(key), value) {
+            (Some(RawValue::Map(written)), RawValue::Map(merged)) => add_missing(&mut written.entries, &merged.entries),
+            (Some(_), _) => {}
+            (None, _) => drop(written.insert(key.clone(), value.clone())),
+        }
+    }
 }

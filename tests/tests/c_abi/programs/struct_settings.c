@@ -145,16 +145,24 @@ static void change_scale(void *user_data, const char *json, gocore_etcd_config_d
     gocore_etcd_config_snapshot_free(received);
 }
 
+static void change_only_the_scale(void *user_data, const char *json, gocore_etcd_config_draft *draft)
+{
+    (void)user_data, (void)json;
+    gocore_etcd_config_draft_set_before(draft, "{\"scale\": 3}");
+    gocore_etcd_config_draft_set(draft, "{\"scale\": 4}");
+}
+
 static void test_stored_values_arrive_as_written_also_after_an_update(void)
 {
     gocore_etcd_config_manager *manager = manager_of(STORED, NULL);
     gocore_etcd_config_snapshot *snapshot;
     const struct shop *shop;
     EXPECT(OK, gocore_etcd_config_manager_update(manager, change_scale, NULL, 0, &err));
+    EXPECT(OK, gocore_etcd_config_manager_update(manager, change_only_the_scale, NULL, 0, &err));
     snapshot = read_and_free(manager);
     shop = gocore_etcd_config_snapshot_struct(snapshot);
     check_stored(shop);
-    CHECK(shop->scale == 3);
+    CHECK(shop->scale == 4);
     gocore_etcd_config_snapshot_free(snapshot);
 }
 

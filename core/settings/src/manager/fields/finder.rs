@@ -15,6 +15,7 @@ use super::{Conversion, Field, Kind, variable};
 use crate::de::DURATION_FIELDS;
 use crate::tree::letter_case::normalize_name;
 use crate::tree::raw_value::RawValue;
+use crate::tree::value::Value;
 
 /// What a name stands for.
 pub(crate) enum Found {
@@ -106,6 +107,16 @@ impl Finder {
             }
         }
         result
+    }
+
+    /// Whether a file names a setting as it is: without a folder, the prefix, camel case or `.txt`.
+    pub(super) fn is_exact_name(&self, file: &str) -> bool {
+        !file.contains('/')
+            && (self.names(&words_of(file)).next().is_some() || self.places_of_file(file, false).next().is_some())
+    }
+
+    pub(super) fn default_of(&self, setting: &Setting) -> Option<&Value> {
+        setting.field.map(|index| &self.fields[index].default)
     }
 
     /// Whether the files in a folder can name settings. Others are not entered: `/run/secrets` has

@@ -89,8 +89,9 @@ impl Type {
                 Some((_, Shape { is_map: true, .. })) => Level::Map,
                 Some((_, Shape { elements: Some(_), .. })) => Level::List,
                 Some((_, Shape { is_bool: true, .. })) => Level::Bool,
+                // `false` would become a string, which counts as true.
+                Some((_, Shape { is_any: true, .. })) | None => Level::Nothing,
                 Some(_) => Level::Scalar,
-                None => Level::Nothing,
             },
         }
     }

@@ -21,13 +21,16 @@ pub(super) fn variable_prefix(prefix: &str) -> String {
     if prefix.is_empty() || prefix.ends_with('_') { prefix } else { prefix + "_" }
 }
 
-/// What follows the prefix of the variables in the name of a secret's file.
+/// What follows the prefix of the variables in the name of a secret's file. An extension alone is no name: `shop.env` is
+/// a file of the program `shop`, and not its setting `env`.
 pub(crate) fn without_prefix<'a>(file: &'a str, prefix: &str) -> Option<&'a str> {
     const SEPARATORS: [char; 4] = ['_', '-', '.', '/'];
     let prefix = Some(prefix.trim_end_matches('_')).filter(|prefix| !prefix.is_empty())?;
     let (start, rest) = file.split_at_checked(prefix.len())?;
     let words = |name: &str| name.replace(SEPARATORS, "_").to_uppercase();
-    (rest.starts_with(SEPARATORS) && words(start) == words(prefix)).then(|| rest.trim_start_matches(SEPARATORS))
+    let is_extension = rest.strip_prefix('.').is_some_and(|after_dot| !after_dot.contains(SEPARATORS));
+    let has_prefix = rest.starts_with(SEPARATORS) && !is_extension && words(start) == words(prefix);
+    has_prefix.then(|| rest.trim_start_matches(SEPARATORS))
 }
 
 /// Separates the words of a name in camel case: `maxConns` is `max_Conns`, and `HTTPPort` is `HTTP_Port`.

@@ -1,4 +1,5 @@
-//! Drops the values of variables and secrets that may fill an entry of a map, but not add it. No I/O.
+//! Drops the values of variables and secrets that depend on the other layers: one that may fill an entry of a map but
+//! not add it, and a file whose path its setting has. No I/O.
 
 use std::borrow::Cow;
 
@@ -7,21 +8,26 @@ use crate::tree::path::{KeyIndex, Node, Path, value_at};
 use crate::tree::raw_value::RawMap;
 use crate::tree::unread_name::Unread;
 
-/// The layers, without the entries that no layer adds.
+/// The layers, without those values.
 pub(crate) fn of_layers<'a>(layers: &[&'a RawMap], names: &Names) -> Vec<Cow<'a, RawMap>> {
     let adding: Vec<_> = layers.iter().map(|layer| only_in(layer, &[], names)).collect();
     let adding: Vec<_> = adding.iter().map(AsRef::as_ref).collect();
     layers.iter().map(|layer| only_in(layer, &adding, names)).collect()
 }
 
-/// The layer, without the entries that it needs and none of `others` has.
+/// The layer, without the values that do not apply beside `others`.
 pub(crate) fn only_in<'a>(layer: &'a RawMap, others: &[&RawMap], names: &Names) -> Cow<'a, RawMap> {
     let (mut layer, notes) = (Cow::Borrowed(layer), layer.unread_names());
     let (names, index) = (&names.for_variables(), &KeyIndex::new());
     for note in notes {
-        let Unread::UnlessEntryExists(keys) = &note.why else { continue };
+        let (Unread::UnlessEntryExists(keys) | Unread::IfOpenedByProgram { keys, .. }) = &note.why else { continue };
         let path = Path::of(keys);
-        if others.iter().any(|other| path.find_with(&other.entries, names, index).is_some()) {
+        let mut values = others.iter().filter_map(|other| Some(path.find_with(&other.entries, names, index)?.1));
+        let applies = match &note.why {
+            Unread::IfOpenedByProgram { path: file, .. } => !values.any(|value| is_path_of(value.as_str(), file)),
+            _ => values.next().is_some(),
+        };
+        if applies {
             continue;
         }
         let Some((keys, _)) = path.find(&layer.entries, names) else { continue };
@@ -33,4 +39,10 @@ pub(crate) fn only_in<'a>(layer: &'a RawMap, others: &[&RawMap], names: &Names) 
         layer.to_mut().replace_entry(&keys[..length], None);
     }
     layer
+}
+
+/// Whether the string of a setting names this file, whose path is absolute.
+pub(crate) fn is_path_of(setting: Option<&str>, file: &std::path::Path) -> bool {
+    let path = setting.map(std::path::Path::new).filter(|path| path.file_name() == file.file_name());
+    path.is_some_and(|path| std::path::absolute(path).is_ok_and(|path| path == file))
 }

@@ -56,12 +56,20 @@ impl<T: DeserializeOwned> Conversion<T> {
 }
 
 impl<T> Conversion<T> {
-    /// For a type with defaults, which have the names and the types of its fields: corrects only aliases.
+    /// For a type with defaults, which have the names and the types of its fields. So this corrects only aliases, and
+    /// the forms of variables for which the defaults have no value.
     pub(super) fn with_defaults(&mut self) -> Attempt<T> {
         loop {
-            match (self.read)(&self.merged) {
-                (Err(error), visit) if self.join_aliases(&error, &visit) => {}
-                attempt => return attempt,
+            let (result, visit) = (self.read)(&self.merged);
+            let Err(error) = result else { return (result, visit) };
+            if self.join_aliases(&error, &visit) || (self.count_attempt() && self.choose_first_forms(&visit)) {
+                continue;
+            }
+            if self.forms.is_empty() || self.attempts_left == 0 {
+                return (Err(error), visit);
+            }
+            if let Err(refusal) = self.choose_next_form(error, &visit) {
+                return (Err(refusal), visit);
             }
         }
     }

@@ -10,6 +10,7 @@ from __future__ import annotations
 import inspect
 from contextlib import suppress
 from contextvars import ContextVar
+from functools import partial
 from typing import TYPE_CHECKING, Any, Final, TypeVar
 
 from gocore_etcd._internal.config.convert.declared import once_per_class, reachable_classes
@@ -71,9 +72,31 @@ class _Wrapper:
 
 
 def _in_order(sources: tuple[Any, ...], arguments: Any) -> tuple[Any, ...]:
-    """Put the arguments before the first file. The variables that the class itself prefers to both stay first."""
+    """Put the arguments before the first file. The variables that the class itself prefers to them stay above them."""
+    above: list[Any] = []
     if arguments in sources:
         at = next(at for at, source in enumerate(sources) if source is arguments or is_settings_file(source))
+        for between in range(at, sources.index(arguments)):
+            if not is_settings_file(sources[between]):
+                above.append(partial(_not_in_files, sources[between], sources[:between]))
     else:
         at = next((at for at, source in enumerate(sources) if not is_kind(source, "CliSettingsSource")), len(sources))
-    return (*sources[:at], arguments, *(source for source in sources[at:] if source is not arguments))
+    return (*sources[:at], *above, arguments, *(source for source in sources[at:] if source is not arguments))
+
+
+def _not_in_files(source: Any, higher: tuple[Any, ...]) -> dict[str, Any]:
+    """Return the values of a source, without those that the files among the ``higher`` sources override."""
+    values: dict[str, Any] = source()
+    for file in filter(is_settings_file, higher):
+        values = _without(values, file())
+    return values
+
+
+def _without(values: dict[str, Any], other: dict[str, Any]) -> dict[str, Any]:
+    kept = {}
+    for key, value in values.items():
+        if key not in other:
+            kept[key] = value
+        elif isinstance(value, dict) and isinstance(other[key], dict):
+            kept[key] = _without(value, other[key])
+    return kept

@@ -30,6 +30,8 @@ class ClassVariables(NamedTuple):
 
     values: Values
     """All of them."""
+    files: Values
+    """Those that are from a settings file."""
     variables: Values
     """Those that are from no settings file, and not left to an overlay."""
     overriding: Values
@@ -45,16 +47,19 @@ def read_class_variables(classes: Mapping[KeyPath, type], overlays: Collection[s
 
     """
     values: Values = {}
+    files: Values = {}
     variables: Values = {}
     overriding: Values = {}
     for path, cls in reversed(list(classes.items())):
         for source, found in read_sources(cls):
-            defaults = set(found) if is_settings_file(source) else _left_to_overlay(cls, path, source, found, overlays)
+            is_file = is_settings_file(source)
+            defaults = set(found) if is_file else _left_to_overlay(cls, path, source, found, overlays)
             words = _bare_words(cls, source, found) if path else set()
             values = _add(values, path, found, ())
+            files = _add(files, path, found, () if is_file else found)
             variables = _add(variables, path, found, defaults)
             overriding = _add(overriding, path, found, defaults | words)
-    return ClassVariables(values, _without_defaults(variables), _without_defaults(overriding))
+    return ClassVariables(values, *map(_without_defaults, (files, variables, overriding)))
 
 
 def _left_to_overlay(cls: Any, path: KeyPath, source: Any, found: Values, overlays: Collection[str]) -> set[str]:
@@ -81,8 +86,8 @@ def _left_to_overlay(cls: Any, path: KeyPath, source: Any, found: Values, overla
 
 
 def _bare_words(cls: Any, source: Any, found: Values) -> set[str]:
-    """Return the keys whose variable is only the field's name, of one word, as ``USER`` and ``PATH`` are."""
-    if not is_kind(source, "EnvSettingsSource", "DotEnvSettingsSource"):
+    """Return the keys of a class without a prefix whose variable is only the field's name, of one word: ``USER``."""
+    if cls.model_config["env_prefix"] or not is_kind(source, "EnvSettingsSource", "DotEnvSettingsSource"):
         return set()
     words = (each for each in fields(cls) if each.key in found and each.name.isalnum())
     return {each.key for each in words if (variable_of(cls, each.key) or "").lower() == each.name.lower()}
