@@ -334,3 +334,35 @@ with Client(ENDPOINT, prefix=PREFIX) as client:
         "ignore",
     )
     assert (code, out, err) == (0, "succeeded\n", "")
+
+
+def test_a_cancelled_scope_of_anyio_lets_the_runs_finish(jobs, run_with_aio_client, require_package, other_client):
+    require_package("anyio")
+    import anyio
+
+    async def scenario(client):
+        began, ending = asyncio.Event(), asyncio.Event()
+
+        @jobs.job("report", every=LONG)
+        async def report(_):
+            began.set()
+            await ending.wait()
+            # The scope repeats its cancellation in each iteration of the loop.
+            await client.kv.put(client.key("report"), "done")
+
+        async def serve(task_status):
+            async with jobs.running(client, wait=WAIT_TIMEOUT):
+                task_status.started()
+                try:
+                    await anyio.sleep_forever()
+                finally:
+                    ending.set()
+
+        async with anyio.create_task_group() as group:
+            await group.start(serve)
+            await client.request_run("report")
+            await began.wait()
+            group.cancel_scope.cancel()
+        assert states(other_client) == {"report": "succeeded"}
+
+    run_with_aio_client(scenario)

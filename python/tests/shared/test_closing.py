@@ -323,14 +323,16 @@ def test_closing_waits_for_the_block_of_another_task(run_with_aio_client, other_
     assert [job.state for job in other_client.jobs()] == (["interrupted"] if kind == "job" else [])
 
 
-@pytest.mark.parametrize(("looks", "state"), [(False, "succeeded"), (True, "interrupted")])
-def test_a_task_can_finish_its_run_while_closing_waits(run_with_aio_client, other_client, looks, state):
+@pytest.mark.parametrize(("asked", "state"), [(None, "succeeded"), ("run", "interrupted"), ("lock", "interrupted")])
+def test_a_task_can_finish_its_run_while_closing_waits(run_with_aio_client, other_client, asked, state):
     async def scenario(client):
-        unrelated = await client.lock("unrelated")
+        lock = await client.lock("other")
         with contextlib.suppress(ClosedError):
             async with await client.once("k", due=1e9) as run:
                 closing = asyncio.create_task(client.close())
-                await (run if looks else unrelated).wait_lost()
+                stopped = (run if asked == "run" else lock).wait_lost()
+                # What another task learns says nothing about this one.
+                await (stopped if asked else asyncio.create_task(stopped))
                 await run.finish()
         await closing
 
