@@ -94,6 +94,9 @@ def test_a_setting_keeps_the_path_of_a_file_whose_name_fits_it(mount, caplog, tm
     assert manager.read().db.password == path
     assert manager.set("db", replace(manager.get().db, host="a")).db == Database("a", path)
     assert mount({"db": {"password": path}}, {}).read() == {"db": {"password": path}}
+    (tmp_path / "link").symlink_to("secrets")
+    linked = str(tmp_path / "link" / name)
+    assert mount(Shop, {}, {"db": {"password": linked}}).read().db.password == linked
     section = make_dataclass("Section", [("password", str, path)])
     cls = make_dataclass("WithDefault", [("db", section, field(default_factory=section))])
     assert mount(cls, {}).read().db.password == path

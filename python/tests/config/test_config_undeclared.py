@@ -22,6 +22,8 @@ def only_names(settings):
         (DEFAULTS, {"mine": 1, "db": {"theirs": 4}}, lambda old: old.pop("mine") and {**old, "db": {"port": 2}}),
         (DEFAULTS, {"users": [{"name": "ann", "theirs": 4}]}, only_names),
         ({}, {"users": [{"name": "ann", "theirs": 4}]}, only_names),
+        (DEFAULTS, {"users": [{"name": "ann", "theirs": 4}]}, lambda old: old["users"].__setitem__(0, {"name": "ann"})),
+        ({}, {"users": [{"age": 1, "theirs": 4}]}, lambda old: old["users"].__setitem__(0, {"age": 2})),
         ({}, {"theirs": 4, "pool": 1}, lambda old: {"pool": old["pool"] + 1}),
     ],
 )

@@ -363,6 +363,6 @@ def test_a_cancelled_scope_of_anyio_lets_the_runs_finish(jobs, run_with_aio_clie
             await client.request_run("report")
             await began.wait()
             group.cancel_scope.cancel()
-        assert states(other_client) == {"report": "succeeded"}
 
     run_with_aio_client(scenario)
+    assert states(other_client) == {"report": "succeeded"}

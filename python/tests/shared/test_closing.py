@@ -279,6 +279,23 @@ def test_the_handler_of_another_lock_does_not_keep_finish_from_counting(client, 
     assert other_client.jobs()[0].state == "succeeded"
 
 
+def test_the_handler_of_a_lock_around_a_run_keeps_finish_from_counting(client, other_client, pool):
+    began, told = threading.Event(), threading.Event()
+
+    def work():
+        with client.lock("other") as lock, client.once("k", due=1e9) as run:
+            lock.on_lost(told.set)
+            began.set()
+            told.wait(60)
+            run.finish()
+
+    working = pool.submit(work)
+    assert began.wait(60)
+    client.close()
+    assert isinstance(working.exception(), ClosedError)
+    assert other_client.jobs()[0].state == "interrupted"
+
+
 def test_on_lost_can_cancel_a_task_so_that_its_lock_is_released(run_with_aio_client, other_client):
     async def scenario(client):
         holds = asyncio.Event()

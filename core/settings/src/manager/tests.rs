@@ -143,13 +143,15 @@ async fn a_secret_without_a_default_gets_the_form_that_a_tagged_enum_or_a_flatte
 }
 
 #[tokio::test]
-async fn update_changes_an_item_with_a_stored_field_that_its_type_reads_but_skips() {
+async fn a_field_that_the_type_skips_lets_an_item_change_only_if_it_is_empty() {
     #[derive(Clone, Default, Serialize, Deserialize)]
     #[serde(default)]
     struct Backend {
         weight: u32,
         #[serde(skip_serializing_if = "Vec::is_empty")]
         tags: Vec<String>,
+        #[serde(skip_serializing)]
+        admin: bool,
     }
     #[derive(Default, Serialize, Deserialize)]
     struct Shop {

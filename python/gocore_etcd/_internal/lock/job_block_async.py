@@ -3,11 +3,11 @@
 from __future__ import annotations
 
 import asyncio
-from contextlib import suppress
+import sys
+from contextlib import nullcontext, suppress
 from typing import TYPE_CHECKING, NoReturn
 
 from gocore_etcd._errors import ClosedError
-from gocore_etcd._internal.held.term import EndOf
 from gocore_etcd._internal.lock.job_block import CLEANUP_TIME, BlockBase, DeclaredJobs, JobWork, logging_errors
 from gocore_etcd._internal.lock.schedule import stop
 from gocore_etcd._internal.process.forked_task import let_exit
@@ -45,21 +45,15 @@ class AsyncBlock(BlockBase):
             if self.is_from_parent_process():
                 let_exit(error)
                 return
-            if isinstance(error, asyncio.CancelledError) and error.args:
-                # A cancel scope of anyio repeats this cancellation at each await.
-                stopping = asyncio.create_task(self._stop_jobs())
-                await EndOf(stopping, ignored=error.args[0])
-                stopping.result()
-            else:
-                await self._stop_jobs()
+            # A cancelled scope of anyio would repeat its cancellation at each await.
+            anyio = sys.modules.get("anyio") if isinstance(error, asyncio.CancelledError) else None
+            with nullcontext() if anyio is None else anyio.CancelScope(shield=True):
+                with suppress(ClosedError):  # the program is exiting
+                    await run_async(stop(self._client, self._schedules, self._wait_ns))
+                if self._tasks:
+                    await asyncio.wait(self._tasks, timeout=CLEANUP_TIME)
         finally:
             self._end()
-
-    async def _stop_jobs(self) -> None:
-        with suppress(ClosedError):  # the program is exiting
-            await run_async(stop(self._client, self._schedules, self._wait_ns))
-        if self._tasks:
-            await asyncio.wait(self._tasks, timeout=CLEANUP_TIME)
 
     def __enter__(self) -> NoReturn:
         raise TypeError("with a client of gocore_etcd.aio, use `async with`")

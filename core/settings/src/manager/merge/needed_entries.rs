@@ -1,5 +1,5 @@
 //! Drops the values of variables and secrets that depend on the other layers: one that may fill an entry of a map but
-//! not add it, and a file whose path its setting has. No I/O.
+//! not add it, and a file whose path its setting has.
 
 use std::borrow::Cow;
 
@@ -41,8 +41,10 @@ pub(crate) fn only_in<'a>(layer: &'a RawMap, others: &[&RawMap], names: &Names) 
     layer
 }
 
-/// Whether the string of a setting names this file, whose path is absolute.
+/// Whether the string of a setting is a path of this file. Only one with the file's name costs I/O.
 pub(crate) fn is_path_of(setting: Option<&str>, file: &std::path::Path) -> bool {
     let path = setting.map(std::path::Path::new).filter(|path| path.file_name() == file.file_name());
-    path.is_some_and(|path| std::path::absolute(path).is_ok_and(|path| path == file))
+    // `/var/run` is a link to `/run`. The file itself is a link too, whose target a rotation changes.
+    let folder = |path: &std::path::Path| std::path::absolute(path).ok()?.parent()?.canonicalize().ok();
+    path.is_some_and(|path| path == file || folder(path).is_some_and(|found| Some(found) == folder(file)))
 }
