@@ -7,9 +7,12 @@
 //! [`without_timers`]: crate::fixtures::without_timers
 
 use std::cell::RefCell;
+use std::collections::HashMap;
+use std::fs;
 use std::io::{self, Read, Write};
 use std::net::{SocketAddr, TcpStream};
 use std::panic::{AssertUnwindSafe, resume_unwind};
+use std::path::PathBuf;
 use std::sync::mpsc::{self, RecvTimeoutError};
 use std::thread::{self, JoinHandle};
 use std::time::{Duration, Instant};
@@ -61,7 +64,13 @@ impl Stalls {
 
     /// As [`Stalls::watch`], with another limit.
     pub fn watch_with_limit(&self, server: &Server, limit: Duration) {
-        self.probes.borrow_mut().push(Probe::start(server.metrics_address(), limit));
+        self.probes.borrow_mut().push(Probe::of_server(server.metrics_address(), limit));
+    }
+
+    /// From now on, it is a stall if a thread of this process waits for a processor for `limit` in all. Time in which
+    /// it sleeps or is blocked does not count. Only Linux reports that.
+    pub fn watch_process(&self, pid: u32, limit: Duration) {
+        self.probes.borrow_mut().push(Probe::of_process(pid, limit));
     }
 
     /// Records a stall that the test has measured itself, in a process in which the library does not run.
@@ -78,24 +87,40 @@ impl Stalls {
     }
 }
 
-/// A thread that sends requests to a server until one takes too long, or this is dropped.
+/// A thread that measures until it finds a stall, or this is dropped.
 struct Probe {
     keep_running: mpsc::Sender<()>,
     thread: JoinHandle<Option<Duration>>,
 }
 
 impl Probe {
-    fn start(address: SocketAddr, limit: Duration) -> Self {
-        let (keep_running, stop) = mpsc::channel();
+    fn of_server(address: SocketAddr, limit: Duration) -> Self {
         let mut last_response = Instant::now();
+        Self::start(limit, move || {
+            // Only the time matters. A server that has ended refuses at once, which is no stall.
+            drop(request(address, limit));
+            std::mem::replace(&mut last_response, Instant::now()).elapsed()
+        })
+    }
+
+    fn of_process(pid: u32, limit: Duration) -> Self {
+        let before = waits_for_processor(pid);
+        Self::start(limit, move || {
+            let since_start = |(thread, wait): (PathBuf, Duration)| {
+                wait.saturating_sub(before.get(&thread).copied().unwrap_or_default())
+            };
+            waits_for_processor(pid).into_iter().map(since_start).max().unwrap_or_default()
+        })
+    }
+
+    fn start(limit: Duration, mut measure: impl FnMut() -> Duration + Send + 'static) -> Self {
+        let (keep_running, stop) = mpsc::channel();
         let thread = thread::spawn(move || {
             loop {
-                // Only the time matters. A server that has ended refuses at once, which is no stall.
-                drop(request(address, limit));
                 let is_last = stop.recv_timeout(PROBE_INTERVAL) != Err(RecvTimeoutError::Timeout);
-                let silence = std::mem::replace(&mut last_response, Instant::now()).elapsed();
-                if silence >= limit || is_last {
-                    return (silence >= limit).then_some(silence);
+                let stall = measure();
+                if stall >= limit || is_last {
+                    return (stall >= limit).then_some(stall);
                 }
             }
         });
@@ -106,6 +131,16 @@ impl Probe {
         drop(self.keep_running);
         self.thread.join().expect("the probe does not panic")
     }
+}
+
+/// How long each thread of a process has been ready to run without running. Empty once the process has ended.
+fn waits_for_processor(pid: u32) -> HashMap<PathBuf, Duration> {
+    let threads = fs::read_dir(format!("/proc/{pid}/task")).into_iter().flatten().flatten().map(|entry| entry.path());
+    let wait = |thread: PathBuf| {
+        let nanos = fs::read_to_string(thread.join("schedstat")).ok()?.split(' ').nth(1)?.parse().ok()?;
+        Some((thread, Duration::from_nanos(nanos)))
+    };
+    threads.filter_map(wait).collect()
 }
 
 /// Asks for a page that does not exist. `/health` would cost older versions a Raft proposal.

@@ -316,11 +316,14 @@ async fn every_call_that_may_be_repeated_succeeds_when_the_leader_of_etcd_freeze
     const TIMEOUT: Duration = Duration::from_millis(6500);
     /// An election takes longer only if the votes are split, or the machine stalls.
     const MAX_ELECTION: Duration = Duration::from_millis(2500);
+    /// The calls take up to 4.5 s after such an election. All clients of a program share one thread.
+    const MAX_WAIT_FOR_PROCESSOR: Duration = Duration::from_secs(2);
     for group in all_calls().flat_map(|group| group.split(CALLS_AT_ONCE)) {
         repeat_if_stalled(async |stalls| {
             let cluster = Cluster::start_with(ClusterOptions::new(3).without_peer_proxies()).await;
             let mut calls = Calls::prepare(group.clone(), &cluster.direct_endpoints(), None, TIMEOUT, "").await;
             let (leader, frozen_at) = (cluster.leader().await, Instant::now());
+            stalls.watch_process(calls.program.pid(), MAX_WAIT_FOR_PROCESSOR);
             cluster.freeze(leader);
             calls.program.send(&Value::Null).expect("the program runs");
             // On a busy machine, a new leader can need seconds to answer its clients, whose timeouts then grow.
