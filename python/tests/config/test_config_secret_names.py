@@ -100,13 +100,13 @@ def test_a_setting_keeps_the_path_of_a_file_whose_name_fits_it(mount, caplog, tm
     section = make_dataclass("Section", [("password", str, path)])
     cls = make_dataclass("WithDefault", [("db", section, field(default_factory=section))])
     assert mount(cls, {}).read().db.password == path
-    assert mount(Shop, {}, {"db": {"password": f"/elsewhere/{name}"}}).read().db.password == "hush"
+    assert mount(Shop, {}, {"db": {"password": f"/elsewhere/{name}"}}).read().db == Database(password="hush")
     assert caplog.messages == []
 
 
 def test_a_file_with_exactly_the_name_of_a_setting_replaces_its_own_path(mount, tmp_path):
     stored = {"db": {"password": str(tmp_path / "secrets/db_password")}}
-    assert mount(Shop, {"db_password": "hush"}, stored).read().db.password == "hush"
+    assert mount(Shop, {"db_password": "hush"}, stored).read().db == Database(password="hush")
 
 
 def test_the_extension_of_a_file_with_the_name_of_the_program_is_no_setting(mount, caplog):

@@ -76,9 +76,8 @@ def _in_order(sources: tuple[Any, ...], arguments: Any) -> tuple[Any, ...]:
     above: list[Any] = []
     if arguments in sources:
         at = next(at for at, source in enumerate(sources) if source is arguments or is_settings_file(source))
-        for between in range(at, sources.index(arguments)):
-            if not is_settings_file(sources[between]):
-                above.append(partial(_not_in_files, sources[between], sources[:between]))
+        between = (index for index in range(at, sources.index(arguments)) if not is_settings_file(sources[index]))
+        above = [partial(_not_in_files, sources[index], sources[:index]) for index in between]
     else:
         at = next((at for at, source in enumerate(sources) if not is_kind(source, "CliSettingsSource")), len(sources))
     return (*sources[:at], *above, arguments, *(source for source in sources[at:] if source is not arguments))
