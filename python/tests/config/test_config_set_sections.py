@@ -303,3 +303,48 @@ def test_a_dump_without_aliases_stores_no_object_of_a_higher_layer(make_manager,
     settings = make_manager(Settings, source=base, environment=True)
     settings.set("db", {**settings.read().db.model_dump(), "pool": 8})
     assert base.load().nested() == {"db": {"pool": 8}}
+
+
+class Login(pydantic.BaseModel):
+    host: str = "localhost"
+    password: pydantic.SecretStr = pydantic.Field(pydantic.SecretStr(""), alias="pass")
+
+
+class Logins(pydantic.BaseModel):
+    db: Login = Login()
+    standby: Login | None = None
+    replicas: list[Login] = pydantic.Field([])
+    keys: pydantic.RootModel[dict[str, pydantic.SecretBytes]] | None = None
+    rule: str = ""
+
+
+@pytest.mark.parametrize(
+    ("write", "path"),
+    [
+        (lambda manager, dump: manager.set("db", {**dump["db"], "host": "b"}), "db.password"),
+        (lambda manager, dump: manager.set("db.pass", dump["db"]["pass"]), "db.password"),
+        (lambda manager, dump: manager.set("standby", dump["db"]), "standby.password"),
+        (lambda manager, dump: manager.set("replicas", [{}, *dump["replicas"]]), "replicas.1.password"),
+        (lambda manager, dump: manager.set("replicas[0]", dump["replicas"][0]), "replicas.0.password"),
+        (lambda manager, dump: manager.set("keys", dump["keys"]), "keys.root.a"),
+        (lambda manager, dump: manager.update(lambda _: Logins.model_validate(dump)), "db.password"),
+    ],
+)
+@pytest.mark.parametrize("overrides", [{}, {"db": {"pass": "of this host"}}])
+def test_the_mask_of_a_dump_replaces_no_secret(make_manager, base, write, path, overrides):
+    stored = {"db": {"pass": "hush"}, "replicas": [{"pass": "hush too"}], "keys": {"a": "key"}}
+    base.save(stored)
+    manager = make_manager(Logins, source=base, overrides=overrides)
+    with pytest.raises(InvalidArgumentError, match=f"the secret {path} would become the mask"):
+        write(manager, manager.read().model_dump(mode="json", by_alias=True))
+    assert base.load().nested() == stored
+
+
+def test_asterisks_are_stored_if_they_replace_no_secret(make_manager, base):
+    mask = str(pydantic.SecretStr("hush"))
+    base.save({"replicas": [{"host": "a"}, {"pass": mask}]})
+    manager = make_manager(Logins, source=base)
+    manager.read()
+    manager.set("rule", mask)
+    manager.update(lambda logins: logins.model_copy(update={"replicas": logins.replicas[1:]}))
+    assert base.load().nested() == {"replicas": [{"pass": mask}], "rule": mask}
