@@ -10,10 +10,11 @@ use tokio::process::Command;
 use crate::shell::{CommandOutput, open_terminal, shown_until};
 
 /// What was typed, and the word that it is completed to.
-const CASES: [(&str, &str); 4] = [
+const CASES: [(&str, &str); 5] = [
     ("conf", "config"),
     ("config stat", "status"),
     ("config set app limit 1 --rollback-i", "--rollback-if-refused"),
+    ("config set app a=1 b=2 c=3 --dry", "--dry-run"),
     ("test-server --hel", "--help"),
 ];
 
