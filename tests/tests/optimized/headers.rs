@@ -9,7 +9,7 @@ use gocore_etcd_tests::cargo::output_of;
 use gocore_etcd_tests::{Server, needs};
 
 /// These need another library, C++20, or a header on the command line.
-const LEFT_OUT: [&str; 8] = [
+const LEFT_OUT: [&str; 9] = [
     "asio.cpp",
     "formats.cpp",
     "grpc_client.cpp",
@@ -18,6 +18,7 @@ const LEFT_OUT: [&str; 8] = [
     "one_lock.cpp",
     "options.cpp",
     "service.cpp",
+    "stop_token.cpp",
 ];
 /// These are also run. They need only an endpoint, and no lease that could expire beside the other builds.
 const RUN: [&str; 4] =
